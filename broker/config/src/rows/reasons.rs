@@ -18,7 +18,7 @@ pub(super) const IMMEDIATE_ELECTION: &str =
     "if enabled, an unclean election happens as soon as no other replica can lead";
 pub(super) const INITIALIZED_BY_HEARTBEAT: &str = "each heartbeat continues the initialization";
 pub(crate) const INLINE_ASSIGNMENT: &str =
-    "assignments are computed immediately, in the heartbeat that requires them";
+    "a heartbeat computes the assignment, up to a second late in a group of over 32 members";
 pub(super) const INLINE_COORDINATOR: &str =
     "a coordinator runs on the thread of its partition, and writes immediately";
 pub(super) const KERNEL_BUFFERS: &str =

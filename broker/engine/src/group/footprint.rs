@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::StrBytes;
 use protocol::coordinator::RecordValue;
 use protocol::coordinator::queues::{ShareMemberValue, StreamsMemberValue};
-use protocol::ids::{ProducerId, TopicName};
+use protocol::ids::{ProducerId, TopicId, TopicName};
 use protocol::messages::streams::{TaskOffset, Topology};
 
 use super::consumer::ConsumerGroup;
@@ -42,6 +42,8 @@ const NAME_BYTES: usize = 128;
 const SHARE_STATE_BYTES: usize = 256;
 /// The memory of an item in a list, without its text.
 const ITEM_BYTES: usize = 64;
+/// The memory of an entry in an index, such as that of the owners of partitions.
+const INDEX_BYTES: usize = 112;
 /// The memory of a decoded record, as a multiple of its size in the log.
 const DECODED_FACTOR: usize = 4;
 
@@ -60,7 +62,7 @@ impl Coordinator {
             memory.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
         });
         let stored = self.stored.group(id).map(|group| {
-            let states: usize = share_partitions(Some(group)).values().map(BTreeSet::len).sum();
+            let states: usize = state_counts(Some(group)).values().sum();
             stored_bytes(group) + share_state_bytes(id, states)
         });
         let parts = [stored, live, staged, reported];
@@ -205,7 +207,8 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
         bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &*it.topics));
     }
     if let Some((pattern, topics)) = &heartbeat.matched {
-        let matched = group.and_then(|group| group.patterns.get(pattern));
+        let matched = group.and_then(|group| group.subscriptions.patterns.get(pattern));
+        let matched = matched.map(|known| &**known);
         bytes += name_bytes(topics).saturating_sub(matched.map_or(0, name_bytes));
         bytes += partition_bytes(&heartbeat.image, topics, matched);
     }
@@ -216,10 +219,10 @@ fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> 
     let bytes = heartbeat.topics.iter().flatten().chain(&heartbeat.rack).map(decoded_bytes).sum();
     let caller = &heartbeat.caller;
     let states = heartbeat.topics.as_ref().map_or(0, |names| {
-        let known = share_partitions(stored);
+        let known = state_counts(stored);
         let topics = names.iter().filter_map(|name| caller.image.topic(name));
         let new = topics.map(|topic| {
-            topic.partitions.len().saturating_sub(known.get(&topic.id).map_or(0, BTreeSet::len))
+            topic.partitions.len().saturating_sub(known.get(&topic.id).copied().unwrap_or(0))
         });
         share_state_bytes(&caller.group, new.sum())
     });
@@ -228,7 +231,7 @@ fn growth_by_share(stored: Option<&StoredGroup>, heartbeat: &ShareHeartbeat) -> 
 }
 
 fn growth_by_reset(stored: Option<&StoredGroup>, id: &GroupId, wanted: &Partitions) -> usize {
-    let known = share_partitions(stored);
+    let known = stored.and_then(StoredGroup::share).map(ShareGroup::partitions).unwrap_or_default();
     let new = wanted.iter().map(|(topic, indexes)| {
         known.get(topic).map_or(indexes.len(), |known| indexes.difference(known).count())
     });
@@ -273,7 +276,7 @@ fn partition_bytes(
 ) -> usize {
     let new = topics.iter().filter(|name| known.is_none_or(|known| !known.contains(*name)));
     let new = new.filter_map(|name| image.topic(name));
-    new.map(|topic| 2 * ITEM_BYTES * topic.partitions.len()).sum()
+    new.map(|topic| (2 * ITEM_BYTES + INDEX_BYTES) * topic.partitions.len()).sum()
 }
 
 /// Includes the members of the stored generation, because the live ones may have replaced their subscriptions since.
@@ -307,8 +310,10 @@ fn consumer_bytes(group: &ConsumerGroup) -> usize {
     });
     let targets = group.targets.values().map(BTreeSet::len);
     let current = group.current.values().map(|it| it.assigned.len() + it.revoking.len());
-    let partitions = targets.chain(current).map(|count| count * ITEM_BYTES);
-    members.chain(partitions).chain(group.patterns.values().map(name_bytes)).sum()
+    let partitions = (targets.map(|count| count * ITEM_BYTES))
+        .chain(current.map(|count| count * (ITEM_BYTES + INDEX_BYTES)));
+    let patterns = group.subscriptions.patterns.values().map(|topics| name_bytes(topics));
+    members.chain(partitions).chain(patterns).sum()
 }
 
 fn roster_bytes<K: Kind>(
@@ -320,7 +325,8 @@ fn roster_bytes<K: Kind>(
     let targets = roster.targets.values().map(record_bytes);
     let current = roster.current.values().map(record_bytes);
     let work = roster.work.as_ref().map_or(0, measure_work);
-    2 * TABLES_BYTES + work + members.chain(targets).chain(current).sum::<usize>()
+    let holders = roster.holders.len() * INDEX_BYTES;
+    2 * TABLES_BYTES + work + holders + members.chain(targets).chain(current).sum::<usize>()
 }
 
 fn share_member_bytes(member: &ShareMemberValue) -> usize {
@@ -349,9 +355,9 @@ fn topic_bytes(name: &TopicName) -> usize {
     MAP_BYTES + NAME_BYTES + name.len()
 }
 
-/// Returns the partitions in which a share group has a state.
-fn share_partitions(stored: Option<&StoredGroup>) -> Partitions {
-    stored.and_then(StoredGroup::share).map(ShareGroup::partitions).unwrap_or_default()
+/// Returns the number of partitions in which a share group has a state, by topic.
+fn state_counts(stored: Option<&StoredGroup>) -> BTreeMap<TopicId, usize> {
+    stored.and_then(StoredGroup::share).map(ShareGroup::partition_counts).unwrap_or_default()
 }
 
 fn share_state_bytes(id: &GroupId, states: usize) -> usize {

@@ -181,8 +181,11 @@ impl Coordinator {
         records.into_iter().for_each(|record| out.record(record));
         self.timers.cancel(&Timer::Session(id.clone(), member.clone()));
         self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
+        if group.share().is_some_and(|share| share.members.len() == 1) {
+            self.shares.remove(id);
+        }
+        self.unsettle_share(id);
         self.forget_streams_member(id, member);
-        self.settled_shares.remove(id);
         self.generations += 1;
         true
     }
@@ -203,7 +206,7 @@ impl StoredGroup {
 
     /// Returns the topics that its members read, if it uses the consumer protocol or is a streams group.
     pub(super) fn subscribed_topics(&self) -> BTreeSet<&str> {
-        let consumed = self.consumer.iter().flat_map(|group| group.subscribed_topics());
+        let consumed = self.consumer.iter().flat_map(|group| group.subscriptions.topics());
         let streams = self.streams().filter(|group| !group.members.is_empty());
         let sources = streams.into_iter().flat_map(|group| group.readers().into_keys());
         consumed.map(|name| &**name).chain(sources).collect()

@@ -1,7 +1,6 @@
 //! The coordinator's state machine, which passes each input to its group.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicName};
@@ -19,12 +18,12 @@ use super::messages::{
 };
 use super::moves::PendingMoves;
 use super::records::Record;
+use super::share::ShareMemory;
 use super::stored::Stored;
 use super::streams::StreamsMemory;
 use super::timers::{Timer, Timers};
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
-use crate::metadata::Image;
 
 /// The coordinator of all groups whose state is in one partition of `__consumer_offsets`.
 #[derive(Debug)]
@@ -43,8 +42,8 @@ pub struct Coordinator {
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: the state of the streams groups that have members.
     pub(super) streams: BTreeMap<GroupId, StreamsMemory>,
-    /// Soft: the share groups with members whose assignment is complete, each with the metadata that it was computed from.
-    pub(super) settled_shares: BTreeMap<GroupId, Arc<Image>>,
+    /// Soft: the state of the share groups that have members.
+    pub(super) shares: BTreeMap<GroupId, ShareMemory>,
     /// Soft: true after the first input, which loads the stored groups that have members into `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
@@ -107,7 +106,7 @@ impl Coordinator {
                 Reply::ShareHeartbeat(self.share_heartbeat(now, it, out))
             }
             Request::ShareAdmin(request) => {
-                self.settled_shares.remove(&request.group);
+                self.unsettle_share(&request.group);
                 Reply::ShareAdmin(self.administer_share(request, out))
             }
             Request::StreamsHeartbeat(request) => {
@@ -158,7 +157,7 @@ impl Coordinator {
             soft_state: BTreeMap::new(),
             empty_since: BTreeMap::new(),
             streams: BTreeMap::new(),
-            settled_shares: BTreeMap::new(),
+            shares: BTreeMap::new(),
             awake: false,
             generations: 0,
         }

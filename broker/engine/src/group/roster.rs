@@ -6,11 +6,20 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use protocol::StrBytes;
 use protocol::coordinator::{GroupKey, MemberKey, RecordValue};
 use protocol::fields::{FieldError, Reader, text};
 
 use super::ids::{GroupId, MemberId};
+use super::multi_map::MultiMap;
+use super::overlay::{Overlay, put};
 use crate::machine::fields::{Encoded, decode};
+
+/// The group epoch and the assignment epoch of a group without records. As in Kafka, the first member raises them to 2.
+const FIRST_EPOCH: i32 = 1;
+
+/// A subtopology, a partition, and whether the task is active.
+pub type HeldTask = (StrBytes, i32, bool);
 
 /// The value of a record with this kind of key.
 pub trait Value<K>: RecordValue<Key = K> + Clone + Debug + Default + Eq {}
@@ -30,6 +39,25 @@ pub trait Kind: Clone + Debug + Default + Eq {
     type Target: Value<MemberKey>;
     /// The work that a member has.
     type Current: Value<MemberKey>;
+
+    /// Returns the group epoch.
+    fn epoch(group: &Self::Group) -> i32;
+
+    /// Returns the group epoch that the targets were computed for.
+    fn assignment_epoch(target_epoch: &Self::TargetEpoch) -> i32;
+
+    /// Returns the number of topics or tags that a member lists.
+    fn items(member: &Self::Member) -> usize;
+
+    /// Returns the instance id of a static member.
+    fn instance(_: &Self::Member) -> Option<StrBytes> {
+        None
+    }
+
+    /// Returns the tasks that a member must revoke before others may have them.
+    fn held(_: &Self::Current) -> Vec<HeldTask> {
+        Vec::new()
+    }
 
     /// Returns a member as the roster keeps it.
     fn kept(member: &Self::Member) -> Self::Member {
@@ -59,6 +87,12 @@ pub struct Roster<K: Kind> {
     pub members: BTreeMap<MemberId, Arc<K::Member>>,
     pub targets: BTreeMap<MemberId, K::Target>,
     pub current: BTreeMap<MemberId, K::Current>,
+    /// The number of topics or tags that the members list in all.
+    pub(super) items: usize,
+    /// The static members, by instance id.
+    pub(super) instances: MultiMap<StrBytes, MemberId>,
+    /// The members that have each task, or have not revoked it yet.
+    pub(super) holders: MultiMap<HeldTask, MemberId>,
 }
 
 impl<K: Kind> Entry<K> {
@@ -120,22 +154,34 @@ impl<K: Kind> Entry<K> {
 }
 
 impl<K: Kind> Roster<K> {
+    /// Returns the group epoch.
+    pub fn epoch(&self) -> i32 {
+        self.group.as_ref().map_or(FIRST_EPOCH, K::epoch)
+    }
+
+    /// Returns the group epoch that the targets were computed for.
+    pub fn assignment_epoch(&self) -> i32 {
+        self.target_epoch.as_ref().map_or(FIRST_EPOCH, K::assignment_epoch)
+    }
+
+    /// Applies a record, and keeps the indexes up to date.
     fn apply(&mut self, entry: &Entry<K>) {
-        fn set<V: Clone>(all: &mut BTreeMap<MemberId, V>, id: &MemberId, value: &Option<V>) {
-            drop(match value {
-                Some(value) => all.insert(id.clone(), value.clone()),
-                None => all.remove(id),
-            });
-        }
         match entry {
             Entry::Group(value) => self.group.clone_from(value),
             Entry::Work(value) => self.work.clone_from(value),
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
             Entry::Member(id, value) => {
-                set(&mut self.members, id, &value.as_ref().map(K::kept).map(Arc::new))
+                let (old, new) = (self.members.get(id).map(Arc::as_ref), value.as_ref());
+                self.items = self.items + new.map_or(0, K::items) - old.map_or(0, K::items);
+                self.instances.replace(id, old.and_then(K::instance), new.and_then(K::instance));
+                put(&mut self.members, id, new.map(K::kept).map(Arc::new));
             }
-            Entry::Target(id, value) => set(&mut self.targets, id, value),
-            Entry::Current(id, value) => set(&mut self.current, id, value),
+            Entry::Target(id, value) => put(&mut self.targets, id, value.clone()),
+            Entry::Current(id, value) => {
+                let old = self.current.get(id).into_iter().flat_map(K::held);
+                self.holders.replace(id, old, value.iter().flat_map(K::held));
+                put(&mut self.current, id, value.clone());
+            }
         }
     }
 
@@ -158,27 +204,67 @@ impl<K: Kind> Roster<K> {
     }
 }
 
-/// A working copy of a roster, in which each step of a decision sees the earlier ones.
+/// A roster with the changes of one input, in which each step of a decision sees the earlier ones.
 pub(super) struct Draft<'a, K: Kind> {
-    pub(super) roster: Cow<'a, Roster<K>>,
+    /// The roster without the changes; `None` for a new group.
+    pub(super) before: Option<&'a Roster<K>>,
+    pub(super) group: Option<K::Group>,
+    work: Option<Cow<'a, K::Work>>,
+    pub(super) target_epoch: Option<K::TargetEpoch>,
+    pub(super) members: Overlay<'a, Arc<K::Member>>,
+    pub(super) targets: Overlay<'a, K::Target>,
+    pub(super) current: Overlay<'a, K::Current>,
     entries: Vec<Entry<K>>,
 }
 
 impl<'a, K: Kind> Draft<'a, K> {
     pub(super) fn of(roster: Option<&'a Roster<K>>) -> Self {
-        Self { roster: roster.map_or_else(Cow::default, Cow::Borrowed), entries: Vec::new() }
+        Self {
+            before: roster,
+            group: roster.and_then(|it| it.group.clone()),
+            work: roster.and_then(|it| it.work.as_ref()).map(Cow::Borrowed),
+            target_epoch: roster.and_then(|it| it.target_epoch.clone()),
+            members: Overlay::of(roster.map(|it| &it.members)),
+            targets: Overlay::of(roster.map(|it| &it.targets)),
+            current: Overlay::of(roster.map(|it| &it.current)),
+            entries: Vec::new(),
+        }
+    }
+
+    pub(super) fn epoch(&self) -> i32 {
+        self.group.as_ref().map_or(FIRST_EPOCH, K::epoch)
+    }
+
+    pub(super) fn assignment_epoch(&self) -> i32 {
+        self.target_epoch.as_ref().map_or(FIRST_EPOCH, K::assignment_epoch)
+    }
+
+    pub(super) fn work(&self) -> Option<&K::Work> {
+        self.work.as_deref()
+    }
+
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Returns the roster with the changes so far. This copies all members if there are any changes.
+    pub(super) fn whole(&self) -> Cow<'a, Roster<K>> {
+        let mut roster = self.before.map_or_else(Cow::default, Cow::Borrowed);
+        for entry in &self.entries {
+            roster.to_mut().apply(entry);
+        }
+        roster
     }
 
     /// Adds a record, unless it changes nothing. Returns whether it did.
     pub(super) fn add(&mut self, mut entry: Entry<K>) -> bool {
-        let roster = &*self.roster;
         let is_known = match &entry {
-            Entry::Group(value) => roster.group == *value,
-            Entry::Work(value) => roster.work == *value,
-            Entry::TargetEpoch(value) => roster.target_epoch == *value,
-            Entry::Member(id, value) => roster.members.get(id).map(Arc::as_ref) == value.as_ref(),
-            Entry::Target(id, value) => roster.targets.get(id) == value.as_ref(),
-            Entry::Current(id, value) => roster.current.get(id) == value.as_ref(),
+            Entry::Group(value) => self.group == *value,
+            Entry::Work(value) => self.work() == value.as_ref(),
+            Entry::TargetEpoch(value) => self.target_epoch == *value,
+            Entry::Member(id, value) => self.members.get(id).map(Arc::as_ref) == value.as_ref(),
+            Entry::Target(id, value) => self.targets.get(id) == value.as_ref(),
+            Entry::Current(id, value) => self.current.get(id) == value.as_ref(),
         };
         if !is_known {
             // Its strings may be slices of a request's frame. Decoding replaces them with copies.
@@ -186,10 +272,23 @@ impl<'a, K: Kind> Draft<'a, K> {
             let copy = Reader::versioned(key, None)
                 .and_then(|mut key| Entry::decode(&mut key, value.as_ref()));
             (_, entry) = copy.ok().flatten().expect("a record decodes");
-            self.roster.to_mut().apply(&entry);
+            self.apply(&entry);
             self.entries.push(entry);
         }
         !is_known
+    }
+
+    fn apply(&mut self, entry: &Entry<K>) {
+        match entry {
+            Entry::Group(value) => self.group.clone_from(value),
+            Entry::Work(value) => self.work = value.clone().map(Cow::Owned),
+            Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
+            Entry::Member(id, value) => {
+                self.members.set(id, value.as_ref().map(K::kept).map(Arc::new));
+            }
+            Entry::Target(id, value) => self.targets.set(id, value.clone()),
+            Entry::Current(id, value) => self.current.set(id, value.clone()),
+        }
     }
 
     pub(super) fn remove(&mut self, id: &MemberId) {

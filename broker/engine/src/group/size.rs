@@ -13,17 +13,13 @@ const ITEMS_MAX: usize = 400_000;
 /// The maximum number of items in a topology, all of which each heartbeat visits.
 pub(super) const TOPOLOGY_ITEMS_MAX: usize = 50_000;
 
-/// Checks that a member may replace its `known` items with `sent` ones. `all` counts the items of each member, including this one.
+/// Checks that a member may replace its `known` items with `sent` ones. `all` counts the items of all members, including this one.
 /// A refused client retries, and succeeds once others have left. A group may always shrink.
-pub(super) fn check_items(
-    known: usize,
-    sent: usize,
-    all: impl Iterator<Item = usize>,
-) -> Result<(), ApiError> {
+pub(super) fn check_items(known: usize, sent: usize, all: usize) -> Result<(), ApiError> {
     if sent <= known {
         return Ok(());
     }
-    let items = all.sum::<usize>() + sent - known;
+    let items = all + sent - known;
     if items <= ITEMS_MAX {
         return Ok(());
     }
@@ -48,15 +44,13 @@ pub(super) fn topology_items(topology: &Topology) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use std::iter::repeat_n;
-
     use super::*;
 
     #[test]
     fn a_group_may_be_wide_or_large_and_may_always_shrink() {
-        assert!(check_items(0, 100, repeat_n(100, 999)).is_ok());
-        assert!(check_items(0, 10_000, repeat_n(10_000, 19)).is_ok());
-        assert!(check_items(0, 19_000, repeat_n(19_000, 39)).is_err());
-        assert!(check_items(19_000, 19_000, repeat_n(19_000, 40)).is_ok());
+        assert!(check_items(0, 100, 100 * 999).is_ok());
+        assert!(check_items(0, 10_000, 10_000 * 19).is_ok());
+        assert!(check_items(0, 19_000, 19_000 * 39).is_err());
+        assert!(check_items(19_000, 19_000, 19_000 * 40).is_ok());
     }
 }

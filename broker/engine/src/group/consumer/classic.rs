@@ -4,7 +4,7 @@
 //! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
 //! coordinator computes its assignment. It revokes partitions by rejoining, and is told to rejoin whenever its assignment changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -49,8 +49,7 @@ impl ConsumerGroup {
             _ if current.epoch < self.epoch.epoch => true,
             MemberState::Revoking => true,
             MemberState::Waiting => {
-                let taken = self.taken_from(id);
-                missing.any(|partition| !taken.contains(partition))
+                missing.any(|partition| self.owners(*partition).all(|owner| owner == id))
             }
             MemberState::Stable => false,
         }
@@ -195,11 +194,9 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> Option<Vec<LeftMember>> {
         let group = self.stored.consumer_group(id)?;
-        let holders =
-            group.members.iter().filter_map(|(id, it)| Some((it.instance_id.as_ref()?, id)));
-        let (holders, mut gone) = (BTreeMap::from_iter(holders), BTreeSet::new());
+        let mut gone = BTreeSet::new();
         let mut leave = |member: &LeavingMember| {
-            let holder = member.instance_id.as_ref().and_then(|name| holders.get(name).copied());
+            let holder = member.instance_id.as_ref().and_then(|name| group.holder(name));
             let leaves = if member.member_id.is_empty() { holder } else { Some(&member.member_id) };
             let leaves = leaves.ok_or(ErrorCode::UnknownMemberId).and_then(|id| {
                 check_holder(id, holder)?;

@@ -71,8 +71,10 @@ impl ConsumerGroup {
 
     /// Returns the protocol that the members would select in a classic group. `None` if the group cannot be converted now.
     pub(super) fn common_protocol(&self, config: &GroupConfig) -> Option<Arc<str>> {
-        let classic = self.members.values().map(|member| member.classic.as_ref());
-        let classic = classic.collect::<Option<Vec<_>>>().filter(|members| !members.is_empty())?;
+        if self.members.is_empty() || !self.is_all_classic() {
+            return None;
+        }
+        let classic = Vec::from_iter(self.members.values().filter_map(|it| it.classic.as_ref()));
         let is_settled = |id| {
             let current = self.current.get(id);
             current.is_some_and(|current| {

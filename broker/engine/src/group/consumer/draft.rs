@@ -1,36 +1,78 @@
-//! A draft: a working copy of a group, used while one input is handled. Each step sees the changes of the earlier steps. The changes become
-//! permanent when they are written as records.
+//! A draft: a group as it will be after the input that is being handled. Each step sees the changes of the earlier steps. The changes
+//! become permanent when they are written as records.
 
 use std::borrow::Cow;
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ids::TopicId;
 
 use super::assignors::{ASSIGNORS, Assignor, Subscriber, TopicRacks};
-use super::group::{ConsumerGroup, SubscriptionKey, member_tombstones};
+use super::group::{ConsumerGroup, member_tombstones};
 use super::reconcile::{self, Goal};
+use super::subscriptions::{SubscriptionKey, Subscriptions};
 use super::{PartitionSet, TopicIdPartition};
-use crate::group::ids::{GroupId, MemberId};
-use crate::group::records::{Fact, GroupEpoch, Record};
+use crate::group::ids::{GroupId, InstanceId, MemberId};
+use crate::group::overlay::Overlay;
+use crate::group::records::{Current, Fact, GroupEpoch, Record, Subscription};
 use crate::metadata::Image;
 
-/// A working copy of a group, used while one input is handled. The group is copied at the first
-/// change, not before.
+/// A group with the changes of one input. Only an assignment copies the group.
 pub(super) struct Draft<'a> {
-    pub(super) group: Cow<'a, ConsumerGroup>,
+    before: &'a ConsumerGroup,
+    epoch: GroupEpoch,
+    assignment_epoch: i32,
+    pub(super) members: Overlay<'a, Subscription>,
+    pub(super) targets: Overlay<'a, PartitionSet>,
+    current: Overlay<'a, Current>,
+    pub(super) subscriptions: Cow<'a, Subscriptions>,
     facts: Vec<Fact>,
 }
 
 impl<'a> Draft<'a> {
     pub(super) fn of(group: &'a ConsumerGroup) -> Self {
-        Self { group: Cow::Borrowed(group), facts: Vec::new() }
+        Self::continuing(group, Vec::new())
+    }
+
+    /// Like [`Self::of`], for a group that already has `facts`, which are not written yet.
+    pub(super) fn continuing(group: &'a ConsumerGroup, facts: Vec<Fact>) -> Self {
+        Self {
+            before: group,
+            epoch: group.epoch,
+            assignment_epoch: group.assignment_epoch,
+            members: Overlay::of(Some(&group.members)),
+            targets: Overlay::of(Some(&group.targets)),
+            current: Overlay::of(Some(&group.current)),
+            subscriptions: Cow::Borrowed(&group.subscriptions),
+            facts,
+        }
     }
 
     pub(super) fn add(&mut self, fact: Fact) {
-        self.group.to_mut().apply(&fact);
+        match &fact {
+            Fact::Epoch(value) => self.epoch = value.unwrap_or_default(),
+            Fact::Member(id, value) => {
+                self.subscriptions.to_mut().replace(self.members.get(id), value.as_ref());
+                self.members.set(id, value.clone());
+            }
+            Fact::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
+            Fact::Target(id, value) => self.targets.set(id, value.clone()),
+            Fact::Current(id, value) => self.current.set(id, value.clone()),
+            Fact::Pattern(pattern, value) => {
+                self.subscriptions.to_mut().set_pattern(pattern, value.as_ref());
+            }
+        }
         self.facts.push(fact);
+    }
+
+    /// Returns a member's current assignment, which is empty for a new member.
+    pub(super) fn current(&self, id: &MemberId) -> Current {
+        self.current.get(id).cloned().unwrap_or_default()
+    }
+
+    /// Returns the member that had this instance id before the input.
+    pub(super) fn holder(&self, instance: &InstanceId) -> Option<&'a MemberId> {
+        self.before.holder(instance)
     }
 
     /// Returns whether each fact fits into a record.
@@ -54,18 +96,15 @@ impl<'a> Draft<'a> {
 
     /// Removes the patterns that no member uses.
     pub(super) fn forget_patterns(&mut self) {
-        let wanted: BTreeSet<&Arc<str>> =
-            self.group.members.values().filter_map(|member| member.pattern.as_ref()).collect();
-        let unwanted = self.group.patterns.keys().filter(|pattern| !wanted.contains(pattern));
-        for pattern in unwanted.cloned().collect::<Vec<_>>() {
+        for pattern in self.subscriptions.unused_patterns() {
             self.add(Fact::Pattern(pattern, None));
         }
     }
 
     /// Bumps the group epoch if the group or its subscribed topics have changed. Returns whether it did.
     pub(super) fn bump_epoch(&mut self, has_changed: bool, image: Option<&Image>) -> bool {
-        let GroupEpoch { epoch, topics: before } = self.group.epoch;
-        let topics = image.map_or(0, |image| self.group.fingerprint(image));
+        let GroupEpoch { epoch, topics: before } = self.epoch;
+        let topics = image.map_or(0, |image| self.subscriptions.fingerprint(image));
         let bumps = has_changed || topics != before;
         if bumps {
             self.add(Fact::Epoch(Some(GroupEpoch { epoch: epoch + 1, topics })));
@@ -73,31 +112,32 @@ impl<'a> Draft<'a> {
         bumps
     }
 
-    /// Computes the targets for the current group epoch, if they are missing.
-    pub(super) fn assign(&mut self, image: &Image, default: &str) {
-        let epoch = self.group.epoch.epoch;
-        if epoch == self.group.assignment_epoch {
-            return;
+    /// Computes the targets for the current group epoch, if they are missing. Returns whether it did.
+    pub(super) fn assign(&mut self, image: &Image, default: &str) -> bool {
+        let epoch = self.epoch.epoch;
+        if epoch == self.assignment_epoch {
+            return false;
         }
-        for (id, target) in targets(&self.group, image, default) {
-            if self.group.targets.get(&id) != Some(&target) {
+        for (id, target) in targets(&self.before.after(&self.facts), image, default) {
+            if self.targets.get(&id) != Some(&target) {
                 self.add(Fact::Target(id, Some(target)));
             }
         }
         self.add(Fact::TargetEpoch(Some(epoch)));
+        true
     }
 
     /// Moves a member one step towards its target.
     pub(super) fn reconcile(&mut self, id: &MemberId, owned: Option<&PartitionSet>) {
         let nothing = PartitionSet::new();
-        let target = self.group.targets.get(id).unwrap_or(&nothing);
-        let goal = Goal { epoch: self.group.assignment_epoch, target };
-        // Most heartbeats change nothing, and need no look at the other members.
-        let taken = OnceCell::<PartitionSet>::new();
+        let target = self.targets.get(id).unwrap_or(&nothing);
+        let goal = Goal { epoch: self.assignment_epoch, target };
+        // An input may remove another member, but changes its partitions in no other way.
         let is_taken = |partition: &TopicIdPartition| {
-            taken.get_or_init(|| self.group.taken_from(id)).contains(partition)
+            let mut owners = self.before.owners(*partition);
+            owners.any(|owner| owner != id && self.current.contains_key(owner))
         };
-        let current = self.group.current(id);
+        let current = self.current(id);
         if let Some(next) = reconcile::next(&current, goal, owned, is_taken) {
             debug_assert!(
                 next.assigned.keys().all(|partition| {
@@ -114,9 +154,11 @@ impl<'a> Draft<'a> {
 pub(super) const FRAME: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {
-    let topics = |key| group.topics_of(key, image).map(|topic| topic.id).collect();
-    let distinct_subscriptions: BTreeMap<SubscriptionKey<'_>, BTreeSet<TopicId>> =
-        group.distinct_subscriptions().into_iter().map(|key| (key, topics(key))).collect();
+    let all = &group.subscriptions;
+    let distinct_subscriptions: BTreeMap<SubscriptionKey, BTreeSet<TopicId>> = all
+        .distinct()
+        .map(|key| (key.clone(), all.topics_of(key, image).map(|topic| topic.id).collect()))
+        .collect();
     let subscribers = group.members.iter().map(|(id, member)| Subscriber {
         id,
         instance_id: member.instance_id.as_ref(),

@@ -1,15 +1,13 @@
 //! A group of the consumer protocol, as its records describe it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::Arc;
 
-use protocol::ids::{TopicId, TopicName};
-
-use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH};
+use super::subscriptions::Subscriptions;
+use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
+use crate::group::multi_map::MultiMap;
+use crate::group::overlay::put;
 use crate::group::records::{Current, Fact, GroupEpoch, Subscription};
-use crate::metadata::{Image, Topic};
 
 /// The stored state of a group that uses the consumer protocol. Compaction may have removed any of
 /// the records, so a target may exist without its member.
@@ -25,22 +23,56 @@ pub struct ConsumerGroup {
     pub targets: BTreeMap<MemberId, PartitionSet>,
     /// The partitions that each member owns.
     pub current: BTreeMap<MemberId, Current>,
-    /// The topics that match each subscribed pattern.
-    pub patterns: BTreeMap<Arc<str>, BTreeSet<TopicName>>,
+    /// The distinct subscriptions of the members, with the topics that match their patterns.
+    pub(in crate::group) subscriptions: Subscriptions,
+    /// The static members, by instance id.
+    instances: MultiMap<InstanceId, MemberId>,
+    /// The member that owns each partition, or has not revoked it yet.
+    owners: MultiMap<TopicIdPartition, MemberId>,
+    /// The number of members that use the classic protocol.
+    classic_count: usize,
 }
 
 impl ConsumerGroup {
-    /// Applies one fact. Returns whether anything is left of the group.
+    /// Applies one fact, and keeps the indexes up to date. Returns whether anything is left of the group.
     pub(in crate::group) fn apply(&mut self, fact: &Fact) -> bool {
         match fact {
             Fact::Epoch(value) => self.epoch = value.unwrap_or_default(),
-            Fact::Member(id, value) => put(&mut self.members, id, value),
+            Fact::Member(id, value) => self.set_member(id, value.as_ref()),
             Fact::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
-            Fact::Target(id, value) => put(&mut self.targets, id, value),
-            Fact::Current(id, value) => put(&mut self.current, id, value),
-            Fact::Pattern(pattern, value) => put(&mut self.patterns, pattern, value),
+            Fact::Target(id, value) => put(&mut self.targets, id, value.clone()),
+            Fact::Current(id, value) => {
+                let old = self.current.get(id).into_iter().flat_map(Current::held);
+                self.owners.replace(id, old, value.iter().flat_map(Current::held));
+                put(&mut self.current, id, value.clone());
+            }
+            Fact::Pattern(pattern, value) => {
+                self.subscriptions.set_pattern(pattern, value.as_ref());
+            }
         }
         *self != Self::default()
+    }
+
+    fn set_member(&mut self, id: &MemberId, new: Option<&Subscription>) {
+        let new = new.map(|member| self.subscriptions.shared(member));
+        let old = self.members.get(id);
+        let instance = |member: Option<&Subscription>| member.and_then(|it| it.instance_id.clone());
+        let classic = |member: Option<&Subscription>| {
+            usize::from(member.is_some_and(|it| it.classic.is_some()))
+        };
+        self.subscriptions.replace(old, new.as_ref());
+        self.instances.replace(id, instance(old), instance(new.as_ref()));
+        self.classic_count = self.classic_count + classic(new.as_ref()) - classic(old);
+        put(&mut self.members, id, new);
+    }
+
+    /// Returns a copy of the group with these facts.
+    pub(super) fn after(&self, facts: &[Fact]) -> Self {
+        let mut copy = self.clone();
+        for fact in facts {
+            copy.apply(fact);
+        }
+        copy
     }
 
     /// Returns the state of the group.
@@ -68,66 +100,17 @@ impl ConsumerGroup {
 
     /// Returns the member with this instance id.
     pub(super) fn holder(&self, instance: &InstanceId) -> Option<&MemberId> {
-        let is_it = |member: &Subscription| member.instance_id.as_ref() == Some(instance);
-        self.members.iter().find(|(_, member)| is_it(member)).map(|(id, _)| id)
+        self.instances.get(instance.clone()).next()
     }
 
-    /// Returns the partitions of a member's target that other members own, or have not revoked yet. It takes one pass over the group.
-    pub(super) fn taken_from(&self, member: &MemberId) -> PartitionSet {
-        let Some(target) = self.targets.get(member) else { return PartitionSet::new() };
-        let others = self.current.iter().filter(|(id, _)| *id != member);
-        let held = others.flat_map(|(_, one)| one.assigned.keys().chain(&one.revoking));
-        held.filter(|partition| target.contains(*partition)).copied().collect()
+    /// Returns the members that own a partition, or have not revoked it yet. In a valid group, there is at most one.
+    pub(super) fn owners(&self, partition: TopicIdPartition) -> impl Iterator<Item = &MemberId> {
+        self.owners.get(partition)
     }
 
-    /// Returns the topics that any member subscribes to.
-    pub(in crate::group) fn subscribed_topics(&self) -> impl Iterator<Item = &TopicName> {
-        let (names, patterns): (Vec<_>, BTreeSet<_>) =
-            self.distinct_subscriptions().into_iter().unzip();
-        let matched = patterns.into_iter().filter_map(|pattern| self.patterns.get(pattern?));
-        names.into_iter().flatten().chain(matched.flat_map(|topics| topics.iter()))
-    }
-
-    /// Returns the distinct subscriptions. In a large group, very many members have the same one.
-    pub(super) fn distinct_subscriptions(&self) -> BTreeSet<SubscriptionKey<'_>> {
-        self.members.values().map(Subscription::key).collect()
-    }
-
-    /// Returns an upper bound on the steps that an assignor takes for the subscriptions, apart from those for each partition.
-    ///
-    /// It visits the topics of each distinct subscription. It then visits each member once for each class of its topics, where a class
-    /// has the same subscribers. The other subscriptions split a member's topics into at most two to the power of their number.
-    pub(super) fn assignment_steps(&self) -> usize {
-        let topics = |(names, pattern): SubscriptionKey<'_>| {
-            let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
-            names.len() + matched.map_or(0, BTreeSet::len)
-        };
-        let distinct = self.distinct_subscriptions();
-        let classes_max = 1_usize << distinct.len().saturating_sub(1).min(30);
-        let classes = self.members.values().map(|member| topics(member.key()).min(classes_max));
-        distinct.into_iter().map(topics).chain(classes).fold(0, usize::saturating_add)
-    }
-
-    /// Returns the existing topics that a subscription covers.
-    pub(super) fn topics_of<'a>(
-        &'a self,
-        (names, pattern): SubscriptionKey<'a>,
-        image: &'a Image,
-    ) -> impl Iterator<Item = &'a Arc<Topic>> {
-        let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
-        std::iter::once(names).chain(matched).flat_map(move |names| existing(names, image))
-    }
-
-    /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
-    /// differently, the targets are computed once more, with the same result.
-    pub(super) fn fingerprint(&self, image: &Image) -> i64 {
-        let wanted =
-            self.distinct_subscriptions().into_iter().flat_map(|key| self.topics_of(key, image));
-        let topics: BTreeSet<(TopicId, usize)> =
-            wanted.map(|topic| (topic.id, topic.partitions.len())).collect();
-        let mut hasher = DefaultHasher::new();
-        topics.hash(&mut hasher);
-        hasher.finish().cast_signed()
+    /// Returns whether all members use the classic protocol.
+    pub(super) fn is_all_classic(&self) -> bool {
+        self.classic_count == self.members.len()
     }
 
     /// Returns the tombstones of all the group's records.
@@ -135,7 +118,8 @@ impl ConsumerGroup {
         let members = self.members.keys().chain(self.targets.keys()).chain(self.current.keys());
         let members: BTreeSet<_> = members.collect();
         let mut facts: Vec<_> = members.into_iter().flat_map(member_tombstones).collect();
-        facts.extend(self.patterns.keys().map(|pattern| Fact::Pattern(pattern.clone(), None)));
+        let patterns = self.subscriptions.patterns.keys();
+        facts.extend(patterns.map(|pattern| Fact::Pattern(pattern.clone(), None)));
         facts.extend([Fact::TargetEpoch(None), Fact::Epoch(None)]);
         facts
     }
@@ -144,13 +128,18 @@ impl ConsumerGroup {
     pub(in crate::group) fn check(&self) -> Result<(), String> {
         let mut taken = BTreeSet::new();
         for (id, current) in &self.current {
-            let held = current.assigned.keys().chain(&current.revoking);
-            if let Some(partition) = held.into_iter().find(|partition| !taken.insert(**partition)) {
+            if let Some(partition) = current.held().find(|partition| !taken.insert(*partition)) {
                 return Err(format!("{partition:?} is assigned to {id} and to another member"));
             }
             if current.epoch > self.epoch.epoch || current.epoch < STATIC_LEAVE_EPOCH {
                 return Err(format!("{id} has the invalid epoch {}", current.epoch));
             }
+        }
+        let is_indexed = |(id, current): (&MemberId, &Current)| {
+            current.held().all(|partition| self.owners(partition).eq([id]))
+        };
+        if self.owners.len() != taken.len() || !self.current.iter().all(is_indexed) {
+            return Err("the index of owners differs from the assignments".into());
         }
         // Until all new targets are written, some of them are outdated.
         if self.epoch.epoch != self.assignment_epoch {
@@ -164,23 +153,6 @@ impl ConsumerGroup {
     }
 }
 
-/// A member's subscription: topic names, and a pattern.
-pub(super) type SubscriptionKey<'a> = (&'a BTreeSet<TopicName>, Option<&'a Arc<str>>);
-
-impl Subscription {
-    pub(super) fn key(&self) -> SubscriptionKey<'_> {
-        (&*self.topics, self.pattern.as_ref())
-    }
-}
-
-/// Returns the topics that have these names, sorted by name. It visits the names or the topics, whichever are fewer.
-fn existing<'a>(names: &BTreeSet<TopicName>, image: &'a Image) -> Vec<&'a Arc<Topic>> {
-    if names.len() <= image.topics().len() {
-        return names.iter().filter_map(|name| image.topic(name)).collect();
-    }
-    image.topics().iter().filter(|topic| names.contains(&topic.name)).collect()
-}
-
 /// Returns the tombstones of a member.
 pub(super) fn member_tombstones(id: &MemberId) -> [Fact; 3] {
     [
@@ -188,50 +160,4 @@ pub(super) fn member_tombstones(id: &MemberId) -> [Fact; 3] {
         Fact::Target(id.clone(), None),
         Fact::Member(id.clone(), None),
     ]
-}
-
-fn put<K: Ord + Clone, V: Clone>(map: &mut BTreeMap<K, V>, key: &K, value: &Option<V>) {
-    match value {
-        Some(value) => drop(map.insert(key.clone(), value.clone())),
-        None => drop(map.remove(key)),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::super::heartbeat::check_assignment_steps;
-    use super::*;
-
-    /// Returns a group of 1,000 members with one pattern for 50,000 topics. Each also names one of `names` other topics.
-    fn group(names: usize) -> ConsumerGroup {
-        let name = |number: usize| TopicName::new(&format!("t{number}")).expect("a name");
-        let pattern: Arc<str> = "t.*".into();
-        let member = |number: usize| Subscription {
-            instance_id: None,
-            rack: None,
-            client_id: "client".into(),
-            client_host: "host".into(),
-            topics: Arc::new(BTreeSet::from([name(50_000 + number % names)])),
-            pattern: Some(Arc::clone(&pattern)),
-            rebalance_timeout: Duration::ZERO,
-            assignor: None,
-            classic: None,
-        };
-        let members = (0..1_000).map(|at: usize| (MemberId::new(&at.to_string()), member(at)));
-        ConsumerGroup {
-            members: members.collect(),
-            patterns: BTreeMap::from([(Arc::clone(&pattern), (0..50_000).map(name).collect())]),
-            ..ConsumerGroup::default()
-        }
-    }
-
-    #[test]
-    fn a_large_group_may_have_a_few_wide_subscriptions_but_not_one_for_each_member() {
-        let [few, many] = [4, 1_000].map(group);
-        assert!(check_assignment_steps(&ConsumerGroup::default(), &few).is_ok());
-        assert!(check_assignment_steps(&few, &many).is_err());
-        assert!(check_assignment_steps(&many, &group(500)).is_ok(), "a group may always shrink");
-    }
 }

@@ -8,6 +8,7 @@ use super::assignors::ASSIGNORS;
 use super::draft::Draft;
 use super::group::member_tombstones;
 use super::soft_state::SoftState;
+use super::subscriptions::Subscriptions;
 use super::{ConsumerGroup, JOIN_EPOCH, LEAVE_EPOCH, PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
@@ -19,7 +20,7 @@ use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Ticket};
 
-/// The limit on [`ConsumerGroup::assignment_steps`]. The other groups of the coordinator wait during an assignment.
+/// The limit on [`Subscriptions::assignment_steps`]. The other groups of the coordinator wait during an assignment.
 const ASSIGNMENT_STEPS_MAX: usize = 1_000_000;
 
 impl Coordinator {
@@ -57,7 +58,7 @@ impl Coordinator {
             return Err(ApiError::new(ErrorCode::InvalidGroupId, message));
         }
         self.check_subscription_size(request)?;
-        let (tombstone, members) = self.convert_to_consumer(request)?;
+        let (tombstone, conversion) = self.convert_to_consumer(request)?;
         let empty = ConsumerGroup::default();
         let group = match self.stored.consumer_group(id) {
             Some(group) => group,
@@ -65,29 +66,40 @@ impl Coordinator {
             None => return Err(no_such_member(&request.member_id)),
         };
         let before = group.current(&request.member_id);
-        let mut draft = Draft::of(group);
-        members.into_iter().for_each(|fact| draft.add(fact));
-        admit(&mut draft, request, self.config.consumer_size_max)?;
+        let converted = (!conversion.is_empty()).then(|| group.after(&conversion));
+        let mut draft = Draft::continuing(converted.as_ref().unwrap_or(group), conversion);
+        let replaced = admit(&mut draft, request, self.config.consumer_size_max)?;
+        let is_urgent = request.is_urgent(draft.members.get(&request.member_id));
         let has_changed = subscribe(&mut draft, request);
         if has_changed {
-            check_assignment_steps(group, &draft.group)?;
+            check_assignment_steps(&group.subscriptions, &draft.subscriptions)?;
         }
         let soft_state = self.soft_state.get(id);
         if has_changed || !soft_state.is_some_and(|it| Arc::ptr_eq(&it.image, &request.image)) {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
             self.generations += u64::from(bumped);
         }
-        draft.assign(&request.image, self.config.consumer_assignor);
+        let may_assign = is_urgent
+            || soft_state.is_none_or(|it| it.pace.allows(now.instant, draft.members.len()));
+        let has_assigned =
+            may_assign && draft.assign(&request.image, self.config.consumer_assignor);
         draft.reconcile(&request.member_id, request.owned.as_ref());
         if !draft.fits(self.config.record_bytes_max) {
             return Err(too_large());
         }
-        let current = draft.group.current(&request.member_id);
-        let stale_pattern = stale_pattern(&draft.group, request, soft_state);
-        let rebalance_timeout = draft.group.members[&request.member_id].rebalance_timeout;
+        let current = draft.current(&request.member_id);
+        let stale_pattern = stale_pattern(&draft, request, soft_state);
+        let rebalance_timeout = draft.members[&request.member_id].rebalance_timeout;
         tombstone.into_iter().for_each(|record| out.record(record));
         draft.into_records(id).for_each(|record| out.record(record));
         self.take_over(now, id, out);
+        let soft_state = self.soft_state.entry(id.clone()).or_default();
+        if has_assigned {
+            soft_state.pace.restart(now.instant);
+        }
+        if let Some(replaced) = replaced {
+            soft_state.unconfirmed.remove(&replaced);
+        }
         let sends_assignment = self.record_heartbeat(now, request, &before, &current);
         let revoke = Timer::Revoke(id.clone(), request.member_id.clone());
         match current.state {
@@ -114,8 +126,8 @@ impl Coordinator {
         let Some(group) = self.stored.consumer_group(&request.group) else { return Ok(()) };
         let holder = || group.members.get(group.holder(request.instance_id.as_ref()?)?);
         let known = group.members.get(&request.member_id).or_else(holder);
-        let count = |member: &Subscription| member.topics.len();
-        check_items(known.map_or(0, count), names.len(), group.members.values().map(count))
+        let known = known.map_or(0, |member| member.topics.len());
+        check_items(known, names.len(), group.subscriptions.name_count())
     }
 
     /// Restarts the member's session, and stores its metadata image. Returns whether the response must contain the assignment.
@@ -146,7 +158,7 @@ impl Coordinator {
     }
 }
 
-fn refuse(error: ErrorCode, message: impl Into<String>) -> Result<(), ApiError> {
+fn refuse<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, ApiError> {
     Err(ApiError::new(error, message))
 }
 
@@ -169,7 +181,7 @@ pub(super) fn no_such_member(id: &MemberId) -> ApiError {
 
 /// Checks everything that does not depend on the group.
 fn validate(request: &ConsumerHeartbeat) -> Result<(), ApiError> {
-    let invalid = |message: &str| refuse(ErrorCode::InvalidRequest, message);
+    let invalid = |message: &str| refuse::<()>(ErrorCode::InvalidRequest, message);
     let is_known = |name: &str| ASSIGNORS.iter().any(|(known, _)| *known == name);
     let subscribes = request.topics.is_some() || request.pattern.is_some();
     match &request.assignor {
@@ -200,58 +212,55 @@ fn validate(request: &ConsumerHeartbeat) -> Result<(), ApiError> {
     }
 }
 
-/// Checks that the member may join or stay. On success, the draft contains the member, unless it is a new one.
+/// Checks that the member may join or stay. On success, the draft contains the member, unless it is a new one. Returns the static
+/// member that it replaces.
 fn admit(
     draft: &mut Draft<'_>,
     request: &ConsumerHeartbeat,
     size_max: usize,
-) -> Result<(), ApiError> {
+) -> Result<Option<MemberId>, ApiError> {
     let (id, joins) = (&request.member_id, request.epoch == JOIN_EPOCH);
-    let known = draft.group.members.get_key_value(id).map(|(id, _)| id);
     let holder = match &request.instance_id {
-        None => known.cloned(),
-        Some(instance) => draft.group.holder(instance).cloned(),
+        None => draft.members.contains_key(id).then(|| id.clone()),
+        Some(instance) => draft.holder(instance).cloned(),
     };
     // If the old or the new static member uses the classic protocol, the old one need not have sent a leave request.
-    let changes = |holder: &MemberId| {
-        request.classic.is_some() || draft.group.members[holder].classic.is_some()
-    };
+    let changes =
+        |holder: &MemberId| request.classic.is_some() || draft.members[holder].classic.is_some();
     match holder {
-        None if joins && draft.group.members.len() >= size_max => {
+        None if joins && draft.members.len() >= size_max => {
             let message = format!("The group has reached its maximum size of {size_max} members.");
             refuse(ErrorCode::GroupMaxSizeReached, message)
         }
-        None if joins => Ok(()),
+        None if joins => Ok(None),
         None => Err(no_such_member(id)),
         // The client has started over, or has missed the response.
         Some(holder) if holder == *id && joins => {
-            if draft.group.current(id) != Current::default() {
+            if draft.current(id) != Current::default() {
                 draft.add(Fact::Current(id.clone(), Some(Current::default())));
             }
-            Ok(())
+            Ok(None)
         }
-        Some(holder) if holder == *id => check_epoch(&draft.group.current(id), request),
+        Some(holder) if holder == *id => check_epoch(&draft.current(id), request).map(|()| None),
         Some(holder) if !joins => {
             let message = format!("The group.instance.id now belongs to member {holder}.");
             refuse(ErrorCode::FencedInstanceId, message)
         }
-        Some(holder)
-            if draft.group.current(&holder).epoch != STATIC_LEAVE_EPOCH && !changes(&holder) =>
-        {
+        Some(holder) if draft.current(&holder).epoch != STATIC_LEAVE_EPOCH && !changes(&holder) => {
             let message = format!("The group.instance.id is still in use by member {holder}.");
             refuse(ErrorCode::UnreleasedInstanceId, message)
         }
         Some(holder) => {
             replace(draft, &holder, id);
-            Ok(())
+            Ok(Some(holder))
         }
     }
 }
 
 /// Replaces a static member that has returned under a new id. The new one inherits its subscription and its target.
 fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
-    let member = draft.group.members.get(old).cloned();
-    let target = draft.group.targets.get(old).cloned();
+    let member = draft.members.get(old).cloned();
+    let target = draft.targets.get(old).cloned();
     member_tombstones(old).into_iter().for_each(|fact| draft.add(fact));
     draft.add(Fact::Member(new.clone(), member));
     draft.add(Fact::Target(new.clone(), target));
@@ -279,7 +288,7 @@ fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Api
 
 /// Stores the member's subscription. Returns whether the group's subscriptions have changed.
 fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
-    let before = draft.group.members.get(&request.member_id);
+    let before = draft.members.get(&request.member_id);
     if before.is_some_and(|before| request.keeps(before)) {
         return false;
     }
@@ -291,10 +300,9 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
     if before.as_ref() != Some(&after) {
         draft.add(Fact::Member(request.member_id.clone(), Some(after)));
     }
-    let new_match = request
-        .matched
-        .as_ref()
-        .filter(|(pattern, topics)| draft.group.patterns.get(pattern) != Some(topics));
+    let new_match = request.matched.as_ref().filter(|(pattern, topics)| {
+        draft.subscriptions.patterns.get(pattern).is_none_or(|known| **known != *topics)
+    });
     if let Some((pattern, topics)) = new_match {
         draft.add(Fact::Pattern(pattern.clone(), Some(topics.clone())));
     }
@@ -306,8 +314,8 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
 
 /// Refuses a change of subscriptions that makes the assignment too costly. The client retries, and succeeds once others have left.
 pub(super) fn check_assignment_steps(
-    before: &ConsumerGroup,
-    after: &ConsumerGroup,
+    before: &Subscriptions,
+    after: &Subscriptions,
 ) -> Result<(), ApiError> {
     let steps = after.assignment_steps();
     if steps <= ASSIGNMENT_STEPS_MAX || steps <= before.assignment_steps() {
@@ -322,11 +330,11 @@ pub(super) fn check_assignment_steps(
 /// Returns the member's pattern if topics have changed since it was last evaluated. The caller then evaluates it again,
 /// using the member's permissions.
 fn stale_pattern(
-    group: &ConsumerGroup,
+    draft: &Draft<'_>,
     request: &ConsumerHeartbeat,
     soft_state: Option<&SoftState>,
 ) -> Option<Arc<str>> {
-    let pattern = group.members[&request.member_id].pattern.clone()?;
+    let pattern = draft.members[&request.member_id].pattern.clone()?;
     let is_matched = request.matched.as_ref().is_some_and(|(matched, _)| *matched == pattern);
     let looked_up = soft_state.and_then(|soft_state| soft_state.patterns.get(&pattern));
     let has_same_topics =
@@ -340,6 +348,17 @@ impl ConsumerHeartbeat {
         let has_all_fields =
             self.rebalance_timeout.is_some() && self.topics.is_some() && self.owned.is_some();
         self.epoch == JOIN_EPOCH || has_all_fields
+    }
+
+    /// Returns whether the member cannot wait for the next batch of changes. Its old target may have topics that it no longer wants, and a
+    /// classic member would rejoin again and again until the targets are new.
+    fn is_urgent(&self, known: Option<&Subscription>) -> bool {
+        let drops_topics = |known: &Subscription| {
+            let changes_pattern = self.pattern.as_ref().is_some_and(|sent| *sent != known.pattern);
+            self.topics.as_ref().is_some_and(|sent| !known.topics.is_subset(sent))
+                || (changes_pattern && known.pattern.is_some())
+        };
+        self.classic.is_some() || known.is_some_and(drops_topics)
     }
 
     /// Returns whether the request leaves a subscription as it is, without a look at its topics. Most heartbeats do.

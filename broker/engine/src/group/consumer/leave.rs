@@ -51,7 +51,7 @@ impl Coordinator {
         if request.epoch == STATIC_LEAVE_EPOCH && is_static {
             // Its partitions are reserved until its session ends.
             let mut draft = Draft::of(group);
-            let mut away = draft.group.current(member);
+            let mut away = draft.current(member);
             (away.epoch, away.state, away.revoking) =
                 (STATIC_LEAVE_EPOCH, MemberState::Stable, PartitionSet::new());
             draft.add(Fact::Current(member.clone(), Some(away)));
@@ -97,10 +97,12 @@ impl Coordinator {
         draft.remove(members);
         draft.bump_epoch(true, self.soft_state.get(id).map(|soft_state| &*soft_state.image));
         self.generations += 1;
-        if draft.group.members.is_empty() {
+        if draft.members.is_empty() {
             self.soft_state.remove(id);
         } else if let Some(soft_state) = self.soft_state.get_mut(id) {
-            soft_state.unconfirmed.retain(|member| draft.group.members.contains_key(member));
+            for member in members {
+                soft_state.unconfirmed.remove(member);
+            }
         }
         draft.into_records(id).for_each(|record| out.record(record));
     }

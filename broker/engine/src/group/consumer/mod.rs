@@ -28,6 +28,8 @@
 //! All state is hard (durable), except the timers and each group's `SoftState`. Hard state is stored in Kafka's own record formats, one
 //! [`Fact`](super::records::Fact) per record. One heartbeat may produce several facts, and each one builds on those before it (`draft`).
 //! The group epoch is written first: if only some of the facts survive a crash, the next heartbeat does the rest.
+//!
+//! Only an assignment visits all members, and a large group batches its assignments (`pace`).
 
 mod assignors;
 mod classic;
@@ -41,6 +43,7 @@ mod leave;
 mod reconcile;
 mod soft_state;
 mod state;
+mod subscriptions;
 
 pub use assignors::known_assignor;
 pub use group::ConsumerGroup;

@@ -41,7 +41,7 @@ pub enum Fact {
 pub struct GroupEpoch {
     /// Increases with each change.
     pub epoch: i32,
-    /// See [`ConsumerGroup::fingerprint`](crate::group::consumer::ConsumerGroup).
+    /// A hash of the subscribed topics and their numbers of partitions.
     pub topics: i64,
 }
 
@@ -56,7 +56,7 @@ pub struct Subscription {
     pub client_id: Arc<str>,
     /// The address of the client.
     pub client_host: Arc<str>,
-    /// The topics that it subscribes to by name. The copies of a group share them.
+    /// The topics that it subscribes to by name. Members with the same subscription share them.
     pub topics: Arc<BTreeSet<TopicName>>,
     /// A regular expression that subscribes to additional topics.
     pub pattern: Option<Arc<str>>,
@@ -102,6 +102,13 @@ pub struct Current {
     pub assigned: BTreeMap<TopicIdPartition, i32>,
     /// The partitions that it has to revoke.
     pub revoking: PartitionSet,
+}
+
+impl Current {
+    /// Returns the partitions that the member owns, or has not revoked yet.
+    pub(in crate::group) fn held(&self) -> impl Iterator<Item = TopicIdPartition> {
+        self.assigned.keys().chain(&self.revoking).copied()
+    }
 }
 
 impl Fact {

@@ -9,7 +9,7 @@ use protocol::messages::share::TopicPartitions;
 use protocol::{ErrorCode, StrBytes};
 
 use super::partitions::{StateWork, Topics};
-use super::{MEMBER_ID_MAX, Share, assignor, candidates, listed};
+use super::{MEMBER_ID_MAX, Share, assignor, candidates, listed, next_epoch};
 use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::roster::{Draft, Entry};
@@ -67,12 +67,12 @@ impl Coordinator {
         let ShareHeartbeat { caller, epoch, rack, topics } = request;
         let (id, member) = (&caller.group, &caller.member);
         let mut draft = Draft::of(self.share_group(id)?);
-        let before = draft.roster.current.get(member).cloned().unwrap_or_default();
-        let is_known = draft.roster.members.contains_key(member);
+        let before = draft.current.get(member).cloned().unwrap_or_default();
+        let is_known = draft.members.contains_key(member);
         caller.admit(
             epoch,
             is_known.then_some((before.member_epoch, before.previous_member_epoch)),
-            draft.roster.members.len(),
+            draft.members.len(),
         )?;
         if epoch < 0 {
             self.remove_from_roster(id, member, "it has left", out);
@@ -80,19 +80,28 @@ impl Coordinator {
         }
         let is_full = topics.is_some();
         if let Some(names) = &topics {
-            check_size(&draft.roster, &caller, names, self.config.record_bytes_max)?;
+            check_size(&draft, &caller, names, self.config.record_bytes_max)?;
         }
+        let earlier = draft.members.get(member).cloned();
         let has_changed = subscribe(&mut draft, &caller, rack, topics);
-        let is_settled = !has_changed
-            && self.settled_shares.get(id).is_some_and(|image| Arc::ptr_eq(image, &caller.image));
-        let (work, has_assigned) = if is_settled {
-            (StateWork { epoch: draft.roster.epoch(), ..StateWork::default() }, false)
-        } else {
+        let memory = self.shares.get(id);
+        let settled = memory.and_then(|it| it.settled.as_ref()).filter(|_| !has_changed);
+        let is_settled = settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
+        // The old target of a member may have topics that it no longer wants.
+        let is_urgent =
+            has_changed && earlier.is_some_and(|it| drops_topics(&it, &draft.members[member]));
+        let may_assign =
+            is_urgent || memory.is_none_or(|it| it.pace.allows(now.instant, draft.members.len()));
+        let (work, has_assigned) = if may_assign && !is_settled {
             assign(&mut draft, &caller, has_changed, now)
+        } else {
+            if has_changed {
+                draft.add(next_epoch(draft.epoch(), draft.group.as_ref()));
+            }
+            (StateWork { epoch: draft.epoch(), ..StateWork::default() }, false)
         };
-        let assigned =
-            draft.roster.targets.get(member).cloned().unwrap_or_default().topic_partitions;
-        let member_epoch = draft.roster.epoch();
+        let assigned = draft.targets.get(member).cloned().unwrap_or_default().topic_partitions;
+        let member_epoch = draft.assignment_epoch();
         if (member_epoch, &assigned) != (before.member_epoch, &before.assigned_partitions) {
             // The member knows the epoch that it has sent, even if it has missed the last one.
             let current = ShareCurrentValue {
@@ -104,10 +113,13 @@ impl Coordinator {
             draft.add(Entry::Current(member.clone(), Some(current)));
         }
         self.record_share(id, draft, out)?;
-        if work.initialize.is_empty() && work.delete.is_empty() {
-            self.settled_shares.insert(id.clone(), Arc::clone(&caller.image));
-        } else {
-            self.settled_shares.remove(id);
+        if !is_settled {
+            let is_complete = may_assign && work.initialize.is_empty() && work.delete.is_empty();
+            let memory = self.shares.entry(id.clone()).or_default();
+            memory.settled = is_complete.then(|| Arc::clone(&caller.image));
+            if may_assign {
+                memory.pace.restart(now.instant);
+            }
         }
         self.generations += u64::from(has_assigned);
         self.timers.set(
@@ -117,6 +129,13 @@ impl Coordinator {
         let is_news =
             is_full || epoch != before.member_epoch || assigned != before.assigned_partitions;
         Ok(ShareHeartbeatReply { epoch: member_epoch, assigned: is_news.then_some(assigned), work })
+    }
+
+    /// Makes a later heartbeat of a share group check whether its targets are still complete.
+    pub(in crate::group) fn unsettle_share(&mut self, id: &crate::group::GroupId) {
+        if let Some(memory) = self.shares.get_mut(id) {
+            memory.settled = None;
+        }
     }
 
     /// Returns a share group, or `None` if the id is free.
@@ -140,7 +159,7 @@ impl Coordinator {
 
 /// Refuses a subscription that is too large for a record, or for its group.
 fn check_size(
-    group: &super::ShareGroup,
+    draft: &Draft<'_, Share>,
     caller: &Caller,
     names: &[StrBytes],
     record_bytes_max: usize,
@@ -148,9 +167,14 @@ fn check_size(
     if names.iter().map(|name| name.len() + 1).sum::<usize>() > record_bytes_max {
         return Err(too_large());
     }
-    let count = |member: &Arc<ShareMemberValue>| member.subscribed_topic_names.len();
-    let known = group.members.get(&caller.member).map_or(0, count);
-    check_items(known, names.len(), group.members.values().map(count))
+    let known = draft.members.get(&caller.member).map_or(0, |it| it.subscribed_topic_names.len());
+    check_items(known, names.len(), draft.before.map_or(0, |group| group.items))
+}
+
+/// Returns whether a member has given up any of its topics, which are sorted.
+fn drops_topics(before: &ShareMemberValue, after: &ShareMemberValue) -> bool {
+    let mut names = before.subscribed_topic_names.iter();
+    names.any(|name| after.subscribed_topic_names.binary_search(name).is_err())
 }
 
 /// Stores the member. Returns whether its topics have changed.
@@ -160,7 +184,7 @@ fn subscribe(
     rack: Option<StrBytes>,
     topics: Option<Vec<StrBytes>>,
 ) -> bool {
-    let known = draft.roster.members.get(&caller.member).map(Arc::as_ref);
+    let known = draft.members.get(&caller.member).map(Arc::as_ref);
     let (client_id, client_host) = (text(&caller.client_id), text(&caller.client_host));
     let is_same_client =
         known.is_some_and(|it| it.client_id == client_id && it.client_host == client_host);
@@ -188,7 +212,8 @@ fn assign(
     has_changed: bool,
     now: Now,
 ) -> (StateWork, bool) {
-    let lists = draft.roster.members.values().map(|member| &member.subscribed_topic_names);
+    let group = draft.whole();
+    let lists = group.members.values().map(|member| &member.subscribed_topic_names);
     let mut lists = Vec::from_iter(lists);
     // The members of a group usually have the same topics.
     lists.dedup();
@@ -198,8 +223,7 @@ fn assign(
         .flat_map(|names| candidates(names, all.len(), all.iter().map(|topic| topic.name.as_str())))
         .filter(|name| caller.image.topic(name).is_some());
     let names: BTreeSet<StrBytes> = existing.cloned().collect();
-    let (image, mut topics, mut assignable) =
-        (&caller.image, Topics::of(&draft.roster), BTreeMap::new());
+    let (image, mut topics, mut assignable) = (&caller.image, Topics::of(&group), BTreeMap::new());
     topics.forget_purged(image);
     for (name, topic) in names.iter().filter_map(|name| Some((name, image.topic(name)?))) {
         // The source of a link has the state of its copies.
@@ -208,20 +232,16 @@ fn assign(
         }
     }
     let metadata_hash = fingerprint(&assignable);
-    if has_changed
-        || draft.roster.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
+    if has_changed || draft.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
     {
-        draft.add(Entry::Group(Some(ShareGroupValue {
-            epoch: draft.roster.epoch() + 1,
-            metadata_hash,
-        })));
+        draft.add(Entry::Group(Some(ShareGroupValue { epoch: draft.epoch() + 1, metadata_hash })));
     }
     draft.add(Entry::Work(Some(topics.value())));
-    let assignment_epoch = draft.roster.epoch();
+    let assignment_epoch = draft.epoch();
     let is_due =
-        draft.roster.target_epoch.as_ref().is_none_or(|it| it.assignment_epoch != assignment_epoch);
+        draft.target_epoch.as_ref().is_none_or(|it| it.assignment_epoch != assignment_epoch);
     if is_due {
-        let targets = assignor::assign(&draft.roster, &assignable)
+        let targets = assignor::assign(&group, &assignable)
             .into_iter()
             .map(|(id, target)| (id.clone(), listed(target)));
         for (id, topic_partitions) in Vec::from_iter(targets) {

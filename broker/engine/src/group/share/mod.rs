@@ -9,6 +9,7 @@ mod heartbeat;
 mod partitions;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use protocol::StrBytes;
 use protocol::coordinator::queues::*;
@@ -18,7 +19,9 @@ use protocol::messages::share::TopicPartitions;
 pub use self::heartbeat::{ShareHeartbeat, ShareHeartbeatReply};
 pub use self::partitions::{ShareAction, ShareAdmin, StateWork};
 use super::ids::MemberId;
+use super::pace::Pace;
 use super::roster::{Entry, Kind, Roster};
+use crate::metadata::Image;
 
 /// The maximum length of a member id, which is that of a UUID.
 pub const MEMBER_ID_MAX: usize = 36;
@@ -35,6 +38,18 @@ impl Kind for Share {
     type Target = ShareTargetValue;
     type Current = ShareCurrentValue;
 
+    fn epoch(group: &ShareGroupValue) -> i32 {
+        group.epoch
+    }
+
+    fn assignment_epoch(target_epoch: &ShareTargetEpochValue) -> i32 {
+        target_epoch.assignment_epoch
+    }
+
+    fn items(member: &ShareMemberValue) -> usize {
+        member.subscribed_topic_names.len()
+    }
+
     /// Sorts the topics for binary searches, because another broker may have written the record.
     fn kept(member: &ShareMemberValue) -> ShareMemberValue {
         let mut member = member.clone();
@@ -49,12 +64,15 @@ pub type ShareGroup = Roster<Share>;
 /// Partitions by topic.
 pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
 
-impl ShareGroup {
-    /// Returns the group epoch. As in Kafka, the first member raises it to 2.
-    pub fn epoch(&self) -> i32 {
-        self.group.as_ref().map_or(1, |group| group.epoch)
-    }
+/// The soft state of a group with members.
+#[derive(Debug, Default)]
+pub(super) struct ShareMemory {
+    /// The metadata that the targets were computed from, if they are complete.
+    settled: Option<Arc<Image>>,
+    pace: Pace,
+}
 
+impl ShareGroup {
     /// Returns Kafka's name for its state.
     pub fn state(&self) -> &'static str {
         if self.members.is_empty() { "Empty" } else { "Stable" }
@@ -64,15 +82,13 @@ impl ShareGroup {
         &self,
         member: &MemberId,
     ) -> impl Iterator<Item = Entry<Share>> + use<> {
-        [self.next_epoch()].into_iter().chain(Entry::without(member))
+        [next_epoch(self.epoch(), self.group.as_ref())].into_iter().chain(Entry::without(member))
     }
+}
 
-    fn next_epoch(&self) -> Entry<Share> {
-        Entry::Group(Some(ShareGroupValue {
-            epoch: self.epoch() + 1,
-            ..self.group.clone().unwrap_or_default()
-        }))
-    }
+/// Returns the record that raises the epoch of a group, and keeps the rest.
+fn next_epoch(epoch: i32, group: Option<&ShareGroupValue>) -> Entry<Share> {
+    Entry::Group(Some(ShareGroupValue { epoch: epoch + 1, ..group.cloned().unwrap_or_default() }))
 }
 
 /// Returns those of the sorted `names` that may be among the `count` names in `others`. It visits only the shorter list.

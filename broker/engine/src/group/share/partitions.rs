@@ -9,7 +9,7 @@ use protocol::ids::TopicId;
 use protocol::messages::share::NamedPartitions;
 use protocol::{ErrorCode, StrBytes};
 
-use super::{Partitions, Share, ShareGroup};
+use super::{Partitions, Share, ShareGroup, next_epoch};
 use crate::group::ids::GroupId;
 use crate::group::kinds::{not_of_type, too_large};
 use crate::group::machine::Coordinator;
@@ -163,6 +163,16 @@ impl ShareGroup {
         topics.map(|(id, it)| (id, &it.initialized | &it.initializing)).collect()
     }
 
+    /// Returns the number of those partitions in each topic, without a visit to them.
+    pub(in crate::group) fn partition_counts(&self) -> BTreeMap<TopicId, usize> {
+        let mut counts = BTreeMap::<TopicId, usize>::new();
+        let work = self.work.iter();
+        for it in work.flat_map(|it| it.initializing_topics.iter().chain(&it.initialized_topics)) {
+            *counts.entry(TopicId(it.topic_id)).or_default() += it.partitions.len();
+        }
+        counts
+    }
+
     /// Returns whether a share coordinator may have a state of this group.
     pub fn has_state(&self) -> bool {
         self.work.as_ref().is_some_and(|work| *work != SharePartitionsValue::default())
@@ -178,7 +188,7 @@ impl Coordinator {
         let ShareAdmin { group: id, action, image } = request;
         let group = self.share_group(&id)?;
         let mut draft = Draft::of(group);
-        let mut topics = Topics::of(&draft.roster);
+        let mut topics = Topics::of(&draft.whole());
         match action {
             _ if id.is_empty() || self.is_refused_id(&id) => {
                 return Err(ApiError::new(ErrorCode::InvalidGroupId, "The group id is invalid."));
@@ -187,14 +197,14 @@ impl Coordinator {
                 return Err(not_of_type(&id, "share"));
             }
             ShareAction::Done(done) => topics.finish(&done),
-            _ if !draft.roster.members.is_empty() => {
+            _ if !draft.members.is_empty() => {
                 return Err(ApiError::new(
                     ErrorCode::NonEmptyGroup,
                     format!("Group {id} has members; stop them first."),
                 ));
             }
             ShareAction::Reset(partitions) => {
-                draft.add(draft.roster.next_epoch());
+                draft.add(next_epoch(draft.epoch(), draft.group.as_ref()));
                 for (topic, indexes) in partitions
                     .into_iter()
                     .filter_map(|(id, indexes)| Some((image.topics().by_id(id)?, indexes)))
@@ -226,7 +236,7 @@ impl Coordinator {
         }
         topics.forget_purged(&image);
         draft.add(Entry::Work(Some(topics.value())));
-        let work = topics.work(draft.roster.epoch());
+        let work = topics.work(draft.epoch());
         self.record_share(&id, draft, out).map(|()| work)
     }
 

@@ -11,8 +11,10 @@ use protocol::messages::streams::TaskOffset;
 
 use super::heartbeat::StreamsSettings;
 use super::loads::Loads;
-use super::{ACTIVE, Layout, Roles, STANDBY, StreamsGroup, StreamsMemory, Task, WARMUP, roles};
+use super::memory::TaskOffsets;
+use super::{ACTIVE, Layout, Roles, STANDBY, StreamsGroup, Task, WARMUP, roles};
 use crate::group::ids::MemberId;
+use crate::group::overlay::Overlay;
 
 /// The end offset of a changelog that a member has not read yet.
 const UNKNOWN_OFFSET: i64 = i64::MAX;
@@ -21,16 +23,9 @@ struct Seat<'a> {
     id: &'a MemberId,
     process: &'a StrBytes,
     /// The changelog offsets that the member has restored, and their ends.
-    offsets: Option<&'a [Vec<TaskOffset>; 2]>,
+    offsets: Option<&'a TaskOffsets>,
     before: Roles,
     after: Roles,
-}
-
-impl StreamsMemory {
-    /// Returns the number of changelog records that a member still has to restore for a task, if it has said so.
-    pub(super) fn lag(&self, member: &MemberId, task: &Task) -> Option<i64> {
-        lag(self.offsets.get(member)?, task)
-    }
 }
 
 impl Seat<'_> {
@@ -39,7 +34,8 @@ impl Seat<'_> {
     }
 }
 
-fn lag([restored, ends]: &[Vec<TaskOffset>; 2], task: &Task) -> Option<i64> {
+/// Returns the number of changelog records that a member still has to restore for a task, if it has said so.
+pub(super) fn lag([restored, ends]: &TaskOffsets, task: &Task) -> Option<i64> {
     let find = |all: &[TaskOffset]| {
         let place = |it: &TaskOffset| (&it.subtopology_id, it.partition).cmp(&(&task.0, task.1));
         Some(all[all.binary_search_by(place).ok()?].offset)
@@ -52,7 +48,7 @@ fn lag([restored, ends]: &[Vec<TaskOffset>; 2], task: &Task) -> Option<i64> {
 pub(super) fn assign(
     group: &StreamsGroup,
     layout: &Layout,
-    memory: &StreamsMemory,
+    offsets: &Overlay<'_, TaskOffsets>,
     settings: &StreamsSettings,
     is_overdue: bool,
 ) -> BTreeMap<MemberId, Roles> {
@@ -62,7 +58,7 @@ pub(super) fn assign(
             .map(|(id, member)| Seat {
                 id,
                 process: &member.process_id,
-                offsets: memory.offsets.get(id),
+                offsets: offsets.get(id),
                 before: group.targets.get(id).map(roles).unwrap_or_default(),
                 after: Roles::default(),
             })
@@ -203,7 +199,7 @@ mod tests {
         }
         let layout = Layout { tasks: [(text("0"), (50_000, true))].into(), ..Layout::default() };
         let settings = StreamsSettings { standbys: 2, ..StreamsSettings::default() };
-        let targets = assign(&group, &layout, &StreamsMemory::default(), &settings, false);
+        let targets = assign(&group, &layout, &Overlay::of(None), &settings, false);
         assert!(targets.values().all(|roles| roles.each_ref().map(BTreeSet::len) == [5, 5, 0]));
     }
 }

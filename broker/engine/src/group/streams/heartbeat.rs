@@ -8,12 +8,14 @@ use protocol::coordinator::queues::*;
 use protocol::fields::text;
 use protocol::messages::streams::*;
 
-use super::response::response;
+use super::memory::{Notes, TaskOffsets, reported_offsets};
+use super::response::{NO_ENDPOINTS, response};
 use super::{Layout, Roles, STABLE, Streams, StreamsGroup, StreamsMemory, UNREVOKED, WARMUP};
 use super::{assignment, assignor, lay_out, reconcile, roles, tasks, topics};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
+use crate::group::overlay::Overlay;
 use crate::group::records::Record;
 use crate::group::roster::{Draft, Entry};
 use crate::group::size::{TOPOLOGY_ITEMS_MAX, check_items, topology_items};
@@ -74,28 +76,37 @@ impl Coordinator {
     ) -> Result<StreamsHeartbeatReply, ApiError> {
         let (reported, id, member) = (validate(&caller, &request)?, &caller.group, &caller.member);
         let (group, former) = self.streams_group(id, request.member_epoch == 0)?;
-        check_size(group, self.streams.get(id), member, &request)?;
+        let memory = self.streams.get(id);
+        check_size(group, memory, member, &request)?;
         let mut draft = Draft::of(group);
-        let mut memory = self.streams.get(id).cloned().unwrap_or_default();
-        memory.began = memory.began.or(draft.roster.members.is_empty().then_some(now.instant));
+        let mut notes = memory.map(|it| it.notes.clone()).unwrap_or_default();
+        notes.began = notes.began.or(draft.members.is_empty().then_some(now.instant));
         let replaced = admit(&mut draft, &caller, &request)?;
-        memory.note(member, &request);
-        let before = draft.roster.current.get(member).cloned().unwrap_or_default();
+        if request.shutdown_application && notes.shutdown_by.is_none() {
+            notes.shutdown_by = Some(member.clone());
+        }
+        let new_offsets = reported_offsets(memory.and_then(|it| it.offsets.get(member)), &request);
+        let before = draft.current.get(member).cloned().unwrap_or_default();
         if request.member_epoch < 0 {
-            return Ok(self.streams_member_leaves(&caller, &request, memory, out));
+            self.remember(&caller, notes, new_offsets);
+            return Ok(self.streams_member_leaves(&caller, &request, out));
+        }
+        let mut offsets = Overlay::of(memory.map(|it| &it.offsets));
+        if new_offsets.is_some() {
+            offsets.set(member, new_offsets.clone());
         }
         let has_changed = describe_member(&mut draft, &caller, &request)?;
-        let layout =
-            lay_out(draft.roster.work.as_ref().unwrap_or(&Topology::default()), &caller.image)?;
+        let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed =
-            memory.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
+            notes.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
+        let may_assign = !is_delayed && notes.pace.allows(now.instant, draft.members.len());
         let has_assigned = assign(
             &mut draft,
             (member, has_changed),
-            (&layout, &memory, &settings),
-            (!is_delayed).then_some(now),
+            (&layout, &offsets, &settings),
+            may_assign.then_some(now),
         );
-        let current = reconcile::next(&draft.roster, member, &before, reported.as_ref());
+        let current = reconcile::next(&draft, member, &before, reported.as_ref());
         draft.add(Entry::Current(member.clone(), Some(current.clone())));
         let [assigned, revoking] = reconcile::owned(&current);
         let is_news = request.member_epoch != before.member_epoch
@@ -103,16 +114,15 @@ impl Coordinator {
             || reconcile::owned(&before)[0] != assigned;
         let sent =
             (is_news || reported.is_some_and(|it| it != assigned)).then(|| assignment(&assigned));
-        let response =
-            response(&draft.roster, (member, &request), (&layout, &memory, is_delayed), sent);
-        let rebalance_timeout = duration(draft.roster.members[member].rebalance_timeout_ms);
+        let response = response(&draft, (member, &request), (&layout, &notes, is_delayed), sent);
+        let rebalance_timeout = duration(draft.members[member].rebalance_timeout_ms);
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
         former
             .into_iter()
             .chain(entries.into_iter().map(|entry| Record::Streams(id.clone(), entry.into())))
             .for_each(|it| out.record(it));
 
-        let is_new = memory
+        let is_new = notes
             .began
             .is_some_and(|began| now.instant < began.after(settings.initial_delay + HURRY));
         // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval must not shrink.
@@ -121,8 +131,14 @@ impl Coordinator {
         self.generations += u64::from(has_assigned);
         self.forget_live(id);
         self.empty_since.remove(id);
-        memory.offsets.retain(|id, _| Some(id) != replaced.as_ref());
-        self.streams.insert(id.clone(), memory);
+        if has_assigned {
+            notes.pace.restart(now.instant);
+        }
+        notes.endpoint_epoch = Some(response.endpoint_information_epoch);
+        let memory = self.remember(&caller, notes, new_offsets);
+        if let Some(replaced) = replaced {
+            memory.set_offsets(&replaced, None);
+        }
         self.timers.set(
             Timer::Session(id.clone(), member.clone()),
             now.instant.after(caller.session_timeout),
@@ -140,6 +156,21 @@ impl Coordinator {
             should_hurry,
             is_warming_up: !assigned[WARMUP].is_empty(),
         })
+    }
+
+    /// Stores the soft state after a heartbeat, with the member's offsets if it has reported any.
+    fn remember(
+        &mut self,
+        caller: &Caller,
+        notes: Notes,
+        offsets: Option<TaskOffsets>,
+    ) -> &mut StreamsMemory {
+        let memory = self.streams.entry(caller.group.clone()).or_default();
+        memory.notes = notes;
+        if offsets.is_some() {
+            memory.set_offsets(&caller.member, offsets);
+        }
+        memory
     }
 
     /// Returns the streams group, and the tombstones of an empty group of another type that gives way to it.
@@ -170,10 +201,8 @@ impl Coordinator {
         &mut self,
         Caller { group: id, member, .. }: &Caller,
         request: &StreamsGroupHeartbeatRequest,
-        memory: StreamsMemory,
         out: &mut Out<Self>,
     ) -> StreamsHeartbeatReply {
-        self.streams.insert(id.clone(), memory);
         let current = self.stored.group(id).and_then(|group| group.streams()?.current.get(member));
         if let Some(current) = current.filter(|_| request.member_epoch == AWAY) {
             // Its tasks are reserved until its session ends.
@@ -210,25 +239,9 @@ impl Coordinator {
         {
             self.streams.remove(id);
         }
-        self.streams.get_mut(id).into_iter().for_each(|memory| _ = memory.offsets.remove(member));
-    }
-}
-
-impl StreamsMemory {
-    fn note(&mut self, member: &MemberId, request: &StreamsGroupHeartbeatRequest) {
-        self.shutdown_by = self
-            .shutdown_by
-            .take()
-            .or_else(|| request.shutdown_application.then(|| member.clone()));
-        for (at, sent) in [&request.task_offsets, &request.task_end_offsets].into_iter().enumerate()
-        {
-            let Some(sent) = sent else { continue };
-            let copies = sent
-                .iter()
-                .map(|it| TaskOffset { subtopology_id: text(&it.subtopology_id), ..*it });
-            let kept = &mut self.offsets.entry(member.clone()).or_default()[at];
-            *kept = copies.collect();
-            kept.sort_by_key(|it| (it.subtopology_id.clone(), it.partition));
+        if let Some(memory) = self.streams.get_mut(id) {
+            memory.set_offsets(member, None);
+            memory.notes.endpoint_epoch.take_if(|epoch| *epoch != NO_ENDPOINTS);
         }
     }
 }
@@ -280,9 +293,7 @@ fn check_size(
     let sent = request.client_tags.as_ref().map_or(tags, Vec::len)
         + request.task_offsets.as_ref().map_or(restored, Vec::len)
         + request.task_end_offsets.as_ref().map_or(ends, Vec::len);
-    let members = group.into_iter().flat_map(|it| it.members.values());
-    let lists = memory.into_iter().flat_map(|it| it.offsets.values().flatten());
-    let all = members.map(|it| it.client_tags.len()).chain(lists.map(Vec::len));
+    let all = group.map_or(0, |it| it.items) + memory.map_or(0, |it| it.items);
     check_items(tags + restored + ends, sent, all)
 }
 
@@ -292,33 +303,31 @@ fn admit(
     caller: &Caller,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<Option<MemberId>, ApiError> {
-    let (group, id, epoch) = (&*draft.roster, &caller.member, request.member_epoch);
-    let holder = group.members.iter().find(|(other, it)| {
-        *other != id && it.instance_id.is_some() && it.instance_id == request.instance_id
-    });
-    if let Some((holder, member)) =
-        holder.map(|(id, member)| (id.clone(), Arc::as_ref(member).clone()))
-    {
+    let (id, epoch) = (&caller.member, request.member_epoch);
+    let named = draft.before.zip(request.instance_id.clone());
+    let holder = named.and_then(|(group, name)| group.instances.get(name).find(|it| *it != id));
+    if let Some(holder) = holder.cloned() {
         if epoch != 0 {
             return Err(ApiError::new(
                 ErrorCode::FencedInstanceId,
                 format!("The group.instance.id now belongs to member {holder}."),
             ));
-        } else if group.current.get(&holder).is_some_and(|current| current.member_epoch != AWAY) {
+        } else if draft.current.get(&holder).is_some_and(|current| current.member_epoch != AWAY) {
             return Err(ApiError::new(
                 ErrorCode::UnreleasedInstanceId,
                 format!("The group.instance.id is still in use by member {holder}."),
             ));
         }
-        let target = group.targets.get(&holder).cloned();
+        let member = Arc::as_ref(&draft.members[&holder]).clone();
+        let target = draft.targets.get(&holder).cloned();
         draft.remove(&holder);
         draft.add(Entry::Member(id.clone(), Some(member)));
         draft.add(Entry::Target(id.clone(), target));
         return Ok(Some(holder));
     }
     let epochs =
-        group.current.get(id).map_or((0, 0), |it| (it.member_epoch, it.previous_member_epoch));
-    caller.admit(epoch, group.members.contains_key(id).then_some(epochs), group.members.len())?;
+        draft.current.get(id).map_or((0, 0), |it| (it.member_epoch, it.previous_member_epoch));
+    caller.admit(epoch, draft.members.contains_key(id).then_some(epochs), draft.members.len())?;
     if epoch == 0 {
         // The client has started over, and owns nothing.
         draft.add(Entry::Current(id.clone(), None));
@@ -335,8 +344,9 @@ fn describe_member(
     let mut has_changed = false;
     if let Some(sent) = &request.topology {
         // Unlike Kafka, a group without members accepts a changed application.
-        let has_others = draft.roster.members.keys().any(|id| *id != caller.member);
-        match draft.roster.work.as_ref().filter(|_| has_others) {
+        let has_others =
+            draft.members.len() > usize::from(draft.members.contains_key(&caller.member));
+        match draft.work().filter(|_| has_others) {
             Some(known) if sent.epoch >= known.epoch && sent != known => {
                 let why = "The topology differs from that of the running members. Stop all of them first.";
                 return Err(ApiError::new(ErrorCode::InvalidRequest, why));
@@ -345,10 +355,8 @@ fn describe_member(
             None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),
         }
     }
-    let (known, joins) = (
-        draft.roster.members.get(&caller.member).map(Arc::as_ref).cloned(),
-        request.member_epoch == 0,
-    );
+    let (known, joins) =
+        (draft.members.get(&caller.member).map(Arc::as_ref).cloned(), request.member_epoch == 0);
     let was = known.clone().unwrap_or_default();
     let member = StreamsMemberValue {
         instance_id: request.instance_id.clone().or(was.instance_id),
@@ -379,41 +387,39 @@ fn describe_member(
 fn assign(
     draft: &mut Draft<'_, Streams>,
     (member, has_changed): (&MemberId, bool),
-    (layout, memory, settings): (&Layout, &StreamsMemory, &StreamsSettings),
+    (layout, offsets, settings): (&Layout, &Overlay<'_, TaskOffsets>, &StreamsSettings),
     now: Option<Now>,
 ) -> bool {
-    let warming = draft.roster.targets.get(member).map(roles).unwrap_or_default();
-    let is_overdue = now.zip(draft.roster.target_epoch.as_ref()).is_some_and(|(now, target)| {
+    let warming = draft.targets.get(member).map(roles).unwrap_or_default();
+    let is_overdue = now.zip(draft.target_epoch.as_ref()).is_some_and(|(now, target)| {
         u128::from(now.wall.get().abs_diff(target.assignment_timestamp))
             > settings.patience.as_millis()
     });
     let is_warm = warming[WARMUP].iter().any(|task| {
-        memory.lag(member, task).map_or(is_overdue, |lag| lag <= settings.recovery_lag_max)
+        let lag = offsets.get(member).and_then(|offsets| assignor::lag(offsets, task));
+        lag.map_or(is_overdue, |lag| lag <= settings.recovery_lag_max)
     });
     let metadata_hash = fingerprint(&(&layout.tasks, &layout.counts, settings));
     if has_changed
         || is_warm
-        || draft.roster.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
+        || draft.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
     {
-        let validated_topology_epoch = draft
-            .roster
-            .work
-            .as_ref()
-            .filter(|_| layout.status.is_none())
-            .map_or(-1, |topology| topology.epoch);
+        let validated_topology_epoch =
+            draft.work().filter(|_| layout.status.is_none()).map_or(-1, |topology| topology.epoch);
         let group = StreamsGroupValue {
-            epoch: draft.roster.epoch() + 1,
+            epoch: draft.epoch() + 1,
             metadata_hash,
             validated_topology_epoch,
             ..Default::default()
         };
         draft.add(Entry::Group(Some(group)));
     }
-    let assignment_epoch = draft.roster.epoch();
-    let Some(now) = now.filter(|_| assignment_epoch != draft.roster.assignment_epoch()) else {
+    let assignment_epoch = draft.epoch();
+    let Some(now) = now.filter(|_| assignment_epoch != draft.assignment_epoch()) else {
         return false;
     };
-    for (id, target) in assignor::assign(&draft.roster, layout, memory, settings, is_overdue) {
+    let targets = assignor::assign(&draft.whole(), layout, offsets, settings, is_overdue);
+    for (id, target) in targets {
         draft.add(Entry::Target(id, Some(assignment(&target))));
     }
     draft.add(Entry::TargetEpoch(Some(StreamsTargetEpochValue {

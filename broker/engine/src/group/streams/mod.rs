@@ -7,6 +7,7 @@ mod assignor;
 mod commit;
 mod heartbeat;
 mod loads;
+mod memory;
 mod reconcile;
 mod response;
 mod topics;
@@ -15,13 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::StrBytes;
 use protocol::coordinator::queues::*;
-use protocol::messages::streams::{Assignment, TaskIds, TaskOffset, Topology};
+use protocol::messages::streams::{Assignment, TaskIds, Topology};
 
 pub use self::heartbeat::{StreamsHeartbeat, StreamsHeartbeatReply, StreamsSettings};
+pub use self::memory::StreamsMemory;
 pub use self::topics::{Layout, MISSING_INTERNAL_TOPICS, lay_out};
 use super::ids::MemberId;
-use super::roster::{Entry, Kind, Roster};
-use crate::machine::Instant;
+use super::roster::{Entry, HeldTask, Kind, Roster};
 
 /// The layouts of a streams group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,6 +35,32 @@ impl Kind for Streams {
     type Member = StreamsMemberValue;
     type Target = Assignment;
     type Current = StreamsCurrentValue;
+
+    fn epoch(group: &StreamsGroupValue) -> i32 {
+        group.epoch
+    }
+
+    fn assignment_epoch(target_epoch: &StreamsTargetEpochValue) -> i32 {
+        target_epoch.assignment_epoch
+    }
+
+    fn items(member: &StreamsMemberValue) -> usize {
+        member.client_tags.len()
+    }
+
+    fn instance(member: &StreamsMemberValue) -> Option<StrBytes> {
+        member.instance_id.clone()
+    }
+
+    fn held(current: &StreamsCurrentValue) -> Vec<HeldTask> {
+        let mut held = Vec::new();
+        for roles in reconcile::owned(current) {
+            for (role, tasks) in roles.into_iter().enumerate() {
+                held.extend(tasks.into_iter().map(|(part, index)| (part, index, role == ACTIVE)));
+            }
+        }
+        held
+    }
 }
 
 /// The stored state of a streams group.
@@ -53,28 +80,7 @@ const STABLE: i8 = 1;
 const UNREVOKED: i8 = 2;
 const UNRELEASED: i8 = 3;
 
-/// The soft state of a group with members.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StreamsMemory {
-    /// The changelog offsets that each member has restored, and their ends, sorted by task.
-    pub offsets: BTreeMap<MemberId, [Vec<TaskOffset>; 2]>,
-    /// The time at which the first member joined the empty group.
-    began: Option<Instant>,
-    /// The member that has asked all to shut down.
-    shutdown_by: Option<MemberId>,
-}
-
 impl StreamsGroup {
-    /// Returns the group epoch. As in Kafka, the first member raises it to 2.
-    pub fn epoch(&self) -> i32 {
-        self.group.as_ref().map_or(1, |group| group.epoch)
-    }
-
-    /// Returns the group epoch that the targets were computed for.
-    pub fn assignment_epoch(&self) -> i32 {
-        self.target_epoch.as_ref().map_or(1, |it| it.assignment_epoch)
-    }
-
     /// Returns Kafka's name for its state.
     pub fn state(&self) -> &'static str {
         let is_settled = |it: &StreamsCurrentValue| {

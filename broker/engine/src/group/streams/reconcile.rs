@@ -1,11 +1,12 @@
 //! Moves a member one step towards its target. An active task has one owner, and no process has a task twice, in any role.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use protocol::coordinator::queues::{OwnedTasks, StreamsCurrentValue};
 
-use super::{ACTIVE, Roles, STABLE, StreamsGroup, Task, UNRELEASED, UNREVOKED, roles, task_ids};
+use super::{ACTIVE, Roles, STABLE, Streams, Task, UNRELEASED, UNREVOKED, roles, task_ids};
 use crate::group::ids::MemberId;
+use crate::group::roster::Draft;
 
 /// Returns the tasks that a member is to keep, and those that it has to revoke.
 pub(super) fn owned(it: &StreamsCurrentValue) -> [Roles; 2] {
@@ -38,7 +39,7 @@ pub(super) fn owned_since(current: &StreamsCurrentValue) -> BTreeMap<Task, i32> 
 
 /// Returns the next assignment of a member. `reported` has its tasks, if it has listed them.
 pub(super) fn next(
-    group: &StreamsGroup,
+    group: &Draft<'_, Streams>,
     id: &MemberId,
     current: &StreamsCurrentValue,
     reported: Option<&Roles>,
@@ -61,24 +62,9 @@ pub(super) fn next(
         return value(current, (current.member_epoch, UNREVOKED), [&kept, &revoking]);
     }
     if kept != target {
-        let process = |id| group.members.get(id).map(|member| &member.process_id);
-        let (mut active, mut nearby) = (BTreeSet::new(), BTreeSet::new());
-        for (other, theirs) in group.current.iter().filter(|(other, _)| *other != id) {
-            let is_nearby = process(other) == process(id);
-            for roles in owned(theirs) {
-                active.extend(roles[ACTIVE].iter().cloned());
-                nearby.extend(roles.into_iter().flatten().filter(|_| is_nearby));
-            }
-        }
         for (role, wanted) in target.iter().enumerate() {
-            kept[role].extend(
-                wanted
-                    .iter()
-                    .filter(|task| {
-                        !nearby.contains(*task) && (role != ACTIVE || !active.contains(*task))
-                    })
-                    .cloned(),
-            );
+            let free = wanted.iter().filter(|task| !is_taken(group, id, task, role == ACTIVE));
+            kept[role].extend(free.cloned());
         }
         let [active, copies @ ..] = &mut kept;
         for tasks in copies {
@@ -90,6 +76,18 @@ pub(super) fn next(
         (group.assignment_epoch(), if kept == target { STABLE } else { UNRELEASED }),
         [&kept, &Roles::default()],
     )
+}
+
+/// Returns whether a member must wait for a task: another member of its process has it, or both would have it active.
+fn is_taken(group: &Draft<'_, Streams>, id: &MemberId, task: &Task, wants_active: bool) -> bool {
+    let Some(before) = group.before else { return false };
+    let process = |id: &MemberId| group.members.get(id).map(|member| &member.process_id);
+    [true, false].into_iter().any(|is_active| {
+        // A heartbeat may remove another member, but changes its tasks in no other way.
+        let holders = before.holders.get((task.0.clone(), task.1, is_active));
+        let mut others = holders.filter(|other| *other != id && group.current.contains_key(other));
+        others.any(|other| (is_active && wants_active) || process(other) == process(id))
+    })
 }
 
 pub(super) fn value(

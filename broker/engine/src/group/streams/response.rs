@@ -7,30 +7,33 @@ use protocol::coordinator::queues::StreamsMemberValue;
 use protocol::fields::text;
 use protocol::messages::streams::*;
 
-use super::{ACTIVE, Layout, StreamsGroup, StreamsMemory, reconcile, topics};
+use super::memory::Notes;
+use super::{ACTIVE, Layout, Streams, StreamsGroup, reconcile, topics};
 use crate::group::ids::MemberId;
 use crate::group::kinds::fingerprint;
+use crate::group::roster::Draft;
+
+/// The endpoint epoch of a group without endpoints.
+pub(super) const NO_ENDPOINTS: i32 = 0;
 
 const STALE_TOPOLOGY: i8 = 0;
 const SHUTDOWN_APPLICATION: i8 = 4;
 const ASSIGNMENT_DELAYED: i8 = 5;
 
 pub(super) fn response(
-    group: &StreamsGroup,
+    group: &Draft<'_, Streams>,
     (member, request): (&MemberId, &StreamsGroupHeartbeatRequest),
-    (layout, memory, is_delayed): (&Layout, &StreamsMemory, bool),
+    (layout, notes, is_delayed): (&Layout, &Notes, bool),
     sent: Option<Assignment>,
 ) -> StreamsGroupHeartbeatResponse {
     let status = |status_code, why: &str| Status { status_code, status_detail: text(why) };
-    let is_stale = group
-        .work
-        .as_ref()
-        .is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
+    let is_stale =
+        group.work().is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
     let statuses = [
         is_stale
             .then(|| status(STALE_TOPOLOGY, "The member has an earlier topology than its group.")),
         layout.status.clone(),
-        memory.shutdown_by.as_ref().map(|by| {
+        notes.shutdown_by.as_ref().map(|by| {
             status(
                 SHUTDOWN_APPLICATION,
                 &format!("Member {by} has requested a shutdown of the application."),
@@ -43,18 +46,12 @@ pub(super) fn response(
             )
         }),
     ];
-    let (endpoints, [active_tasks, standby_tasks, warmup_tasks]) = (
-        endpoints(group, layout),
-        sent.map_or([None, None, None], |it| {
-            [it.active_tasks, it.standby_tasks, it.warmup_tasks].map(Some)
-        }),
-    );
-    // A number that is derived from the list stays valid when the coordinator moves.
-    let endpoint_information_epoch = if endpoints.is_empty() {
-        0
-    } else {
-        (fingerprint(&format!("{endpoints:?}")) as i32 & i32::MAX) | 1
-    };
+    let [active_tasks, standby_tasks, warmup_tasks] = sent.map_or([None, None, None], |it| {
+        [it.active_tasks, it.standby_tasks, it.warmup_tasks].map(Some)
+    });
+    let asked = (member, request.endpoint_information_epoch);
+    let (endpoint_information_epoch, partitions_by_user_endpoint) =
+        endpoint_news(group, asked, layout, notes.endpoint_epoch);
     StreamsGroupHeartbeatResponse {
         member_id: text(member),
         member_epoch: group.current[member].member_epoch,
@@ -63,11 +60,31 @@ pub(super) fn response(
         standby_tasks,
         warmup_tasks,
         endpoint_information_epoch,
-        partitions_by_user_endpoint: (request.endpoint_information_epoch
-            != endpoint_information_epoch)
-            .then_some(endpoints),
+        partitions_by_user_endpoint,
         ..StreamsGroupHeartbeatResponse::default()
     }
+}
+
+/// Returns the endpoint epoch, with the endpoints unless the member has sent that epoch. The last epoch spares a visit to all members.
+fn endpoint_news(
+    group: &Draft<'_, Streams>,
+    (member, sent): (&MemberId, i32),
+    layout: &Layout,
+    last: Option<i32>,
+) -> (i32, Option<Vec<EndpointToPartitions>>) {
+    let list = match last {
+        Some(NO_ENDPOINTS) if group.members[member].user_endpoint.is_none() => Vec::new(),
+        // A change of the layout changes the group's record, too.
+        Some(epoch) if epoch == sent && group.is_unchanged() => return (epoch, None),
+        _ => endpoints(&group.whole(), layout),
+    };
+    // A number that is derived from the list stays valid when the coordinator moves.
+    let epoch = if list.is_empty() {
+        NO_ENDPOINTS
+    } else {
+        (fingerprint(&format!("{list:?}")) as i32 & i32::MAX) | 1
+    };
+    (epoch, (epoch != sent).then_some(list))
 }
 
 /// Returns the source partitions whose state each member serves to interactive queries.
