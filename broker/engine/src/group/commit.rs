@@ -49,7 +49,7 @@ impl Coordinator {
             return Err(ErrorCode::InvalidGroupId);
         }
         let stored = self.stored.group(&request.group);
-        if let Some(group) = stored.and_then(|group| group.consumer.as_ref()) {
+        if let Some(group) = stored.and_then(|group| group.consumer.as_deref()) {
             return group.validate_commit(request, is_staged);
         }
         if let Some(group) = stored.and_then(|group| group.streams()) {

@@ -13,6 +13,8 @@
 //! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
 //! allows the offset to expire at all. An empty group is deleted with its last offset.
 
+use std::collections::BTreeSet;
+
 use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
@@ -28,29 +30,42 @@ use crate::machine::{Now, Out};
 use crate::metadata::Trash;
 
 impl Coordinator {
-    /// Deletes offsets in deleted topics, and those that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that
-    /// do not fit into one batch are left to another sweep, which follows at once.
+    /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that do not fit into one
+    /// batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {
             self.track_empty_groups(date);
         }
-        let mut due = Vec::new();
-        for (id, group) in self.stored.groups() {
-            self.due_in_group((now, date), id, group, &mut due);
+        let due =
+            self.stored.groups().flat_map(|(id, group)| self.due_in_group((now, date), id, group));
+        let is_complete = self.record_batch(due, out);
+        let wait = if is_complete { self.config.sweep_interval() } else { Default::default() };
+        self.timers.set(Timer::Sweep, now.instant.after(wait));
+    }
+
+    /// Deletes or moves the offsets in deleted and restored topics. It visits only the groups that have such offsets.
+    pub(super) fn move_offsets(&mut self, now: Now, out: &mut Out<Self>) {
+        let ids = BTreeSet::from_iter(self.moves.topics().flat_map(|it| self.stored.readers(it)));
+        let groups = ids.into_iter().filter_map(|id| Some((id, self.stored.group(id)?)));
+        let due = groups.flat_map(|(id, group)| self.due_in_group((now, None), id, group));
+        let is_written = self.record_batch(due.chain(self.staged_in_deleted_topics()), out);
+        if !(is_written && self.moves.finish_sweep()) {
+            self.timers.set(Timer::Moves, now.instant);
         }
-        self.staged_in_deleted_topics(&mut due);
+    }
+
+    /// Writes as many records as fit into one batch, and at least one. Returns whether none is left.
+    fn record_batch(&self, due: impl Iterator<Item = Record>, out: &mut Out<Self>) -> bool {
         let mut budget = self.config.record_bytes_max / 2;
-        let mut due = due.into_iter().peekable();
+        let mut due = due.peekable();
         while let Some(record) = due.next() {
             budget = budget.saturating_sub(record.size_max());
             out.record(record);
             if due.peek().is_some_and(|next| next.size_max() > budget) {
-                break;
+                return false;
             }
         }
-        let is_complete = due.peek().is_none() && self.moves.finish_sweep();
-        let wait = if is_complete { self.config.sweep_interval() } else { Default::default() };
-        self.timers.set(Timer::Sweep, now.instant.after(wait));
+        true
     }
 
     /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only delays the expiry of offsets.
@@ -70,8 +85,8 @@ impl Coordinator {
         (now, date): (Now, Option<TimestampMs>),
         id: &GroupId,
         group: &StoredGroup,
-        due: &mut Vec<Record>,
-    ) {
+    ) -> Vec<Record> {
+        let mut due = Vec::new();
         let live = self.live.get(id);
         let empty_since = self.empty_since.get(id).copied();
         // An open transaction may still commit offsets of the group, so none of them expires.
@@ -121,19 +136,22 @@ impl Coordinator {
             due.extend(group.roster_tombstones(id));
         }
         if is_empty && !group.has_consumers() {
-            let facts = group.consumer.iter().flat_map(ConsumerGroup::tombstones);
+            let facts = group.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones);
             due.extend(facts.map(|fact| Record::Consumer { group: id.clone(), fact: fact.into() }));
         }
+        due
     }
 
     /// Finds offsets that a transaction would commit in a deleted topic: they would apply to a new topic with that name.
-    fn staged_in_deleted_topics(&self, due: &mut Vec<Record>) {
+    fn staged_in_deleted_topics(&self) -> Vec<Record> {
+        let mut due = Vec::new();
         for (group, topic, partition) in self.stored.staged() {
-            let commit = self.stored.group(group).and_then(|group| group.offset(topic, partition));
-            if self.moves.is_deleted(topic) && commit.is_none() {
+            let commit = || self.stored.group(group)?.offset(topic, partition);
+            if self.moves.is_deleted(topic) && commit().is_none() {
                 due.push(offset_tombstone(group, topic, partition));
             }
         }
+        due
     }
 
     /// Returns whether an offset that was last needed at `since` has expired.

@@ -74,7 +74,7 @@ impl Coordinator {
     pub fn growth(&self, request: &Request) -> usize {
         let Some(id) = request.group() else { return 0 };
         let stored = self.stored.group(id);
-        let consumers = stored.and_then(|group| group.consumer.as_ref()).map(|it| &it.members);
+        let consumers = stored.and_then(|group| group.consumer.as_deref()).map(|it| &it.members);
         let sharers = stored.and_then(StoredGroup::share).map(|it| &it.members);
         let streamers = stored.and_then(StoredGroup::streams).map(|it| &it.members);
         let bytes = match request {
@@ -181,7 +181,7 @@ fn growth_by_sync(stored: Option<&StoredGroup>, sync: &SyncGroup) -> usize {
 }
 
 fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbeat) -> usize {
-    let group = stored.and_then(|group| group.consumer.as_ref());
+    let group = stored.and_then(|group| group.consumer.as_deref());
     let known = group.and_then(|group| group.members.get(&heartbeat.member_id));
     let texts = [
         (heartbeat.rack.as_deref(), known.and_then(|it| it.rack.as_deref())),
@@ -290,7 +290,7 @@ fn stored_bytes(group: &StoredGroup) -> usize {
         .chain(classic)
         .sum::<usize>()
         + text_bytes(group.metadata.as_ref().and_then(|it| it.protocol_type.as_deref()))
-        + group.consumer.as_ref().map_or(0, |it| TABLES_BYTES + consumer_bytes(it))
+        + group.consumer.as_deref().map_or(0, |it| TABLES_BYTES + consumer_bytes(it))
         + group.share().map_or(0, |it| roster_bytes(it, share_member_bytes, record_bytes))
         + group.streams().map_or(0, |it| roster_bytes(it, streams_member_bytes, topology_bytes))
 }
@@ -352,7 +352,7 @@ fn decoded_bytes(text: &StrBytes) -> usize {
 }
 
 fn topic_bytes(name: &TopicName) -> usize {
-    MAP_BYTES + NAME_BYTES + name.len()
+    MAP_BYTES + NAME_BYTES + INDEX_BYTES + name.len()
 }
 
 /// Returns the number of partitions in which a share group has a state, by topic.

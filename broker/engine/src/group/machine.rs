@@ -61,11 +61,11 @@ impl Machine for Coordinator {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::TopicsDeleted(topics) => {
                 self.moves.delete(topics);
-                self.timers.set(Timer::Sweep, now.instant);
+                self.timers.set(Timer::Moves, now.instant);
             }
             Input::TopicsMoved(moves) => {
                 moves.into_iter().for_each(|one| self.moves.add(one));
-                self.timers.set(Timer::Sweep, now.instant);
+                self.timers.set(Timer::Moves, now.instant);
             }
             Input::Tick => self.tick(now, Some(now.wall), out),
             Input::UndatedTick => self.tick(now, None, out),
@@ -213,7 +213,7 @@ impl Coordinator {
             }
         }
         for (id, group) in self.stored.groups() {
-            let consumer = group.consumer.as_ref().map_or(Ok(()), ConsumerGroup::check);
+            let consumer = group.consumer.as_deref().map_or(Ok(()), ConsumerGroup::check);
             consumer.map_err(|why| format!("group {id}: {why}"))?;
         }
         let sleeps = |id: &GroupId| self.awake && !self.live.contains_key(id);
@@ -386,6 +386,7 @@ impl Coordinator {
                 Timer::Sync(id) => {
                     self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout);
                 }
+                Timer::Moves => self.move_offsets(now, out),
                 Timer::Sweep => self.sweep(now, date, out),
             }
         }

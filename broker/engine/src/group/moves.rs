@@ -1,7 +1,7 @@
 //! Offsets follow their topic into the [trash](Trash), and out of it.
 //!
 //! Offsets are stored by the name of their topic, and a new topic with that name must not inherit them. While a topic is in the trash,
-//! they are therefore stored under a hidden name. The next sweep carries out the moves.
+//! they are therefore stored under a hidden name. A sweep of the groups that have such offsets carries out the moves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -114,6 +114,11 @@ impl PendingMoves {
         } else {
             self.returning.insert(hidden, to);
         }
+    }
+
+    /// Returns the names under which offsets may have to move, or to be dropped.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &TopicName> {
+        self.deleted.iter().chain(self.leaving.keys()).chain(self.returning.keys())
     }
 
     pub(super) fn is_deleted(&self, topic: &TopicName) -> bool {

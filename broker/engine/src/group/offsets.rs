@@ -19,7 +19,7 @@ impl Coordinator {
     /// Returns the committed offsets of a group. An unknown group has none.
     pub(super) fn fetch(&self, request: OffsetFetch) -> OffsetFetchReply {
         let group = self.stored.group(&request.group);
-        let consumer = group.and_then(|group| group.consumer.as_ref());
+        let consumer = group.and_then(|group| group.consumer.as_deref());
         if let (Some((member, epoch)), Some(group)) = (&request.member, consumer)
             && let Err(error) = group.validate_fetch(member, *epoch)
         {
@@ -133,7 +133,7 @@ impl Coordinator {
                 out.record(Record::Group { group: id.clone(), value: None });
             }
             stored.roster_tombstones(id).for_each(|record| out.record(record));
-            for fact in stored.consumer.iter().flat_map(ConsumerGroup::tombstones) {
+            for fact in stored.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones) {
                 out.record(Record::Consumer { group: id.clone(), fact: fact.into() });
             }
         }

@@ -7,6 +7,7 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
+use super::multi_map::MultiMap;
 use super::records::{CommittedOffset, GroupMetadata, Record};
 use super::roster::Roster;
 use super::share::ShareGroup;
@@ -22,6 +23,8 @@ pub struct Stored {
     groups: BTreeMap<GroupId, StoredGroup>,
     /// The offsets that open transactions will commit.
     staged: Staged,
+    /// The groups that have committed offsets in each topic.
+    readers: MultiMap<TopicName, GroupId>,
 }
 
 /// One group, as its records describe it. It exists as long as there is metadata or an offset.
@@ -30,7 +33,7 @@ pub struct StoredGroup {
     /// The last durable generation. `None` for a "simple" group, which has offsets and never had members.
     pub metadata: Option<GroupMetadata>,
     /// Set if the members use the consumer protocol (KIP-848); then there is no metadata.
-    pub consumer: Option<ConsumerGroup>,
+    pub consumer: Option<Box<ConsumerGroup>>,
     pub(super) share: Option<Box<ShareGroup>>,
     pub(super) streams: Option<Box<StreamsGroup>>,
     /// The committed offsets. Every topic in the map has at least one.
@@ -45,12 +48,17 @@ impl Stored {
 
     /// Returns the group, if it uses the consumer protocol.
     pub(super) fn consumer_group(&self, group: &GroupId) -> Option<&ConsumerGroup> {
-        self.group(group)?.consumer.as_ref()
+        self.group(group)?.consumer.as_deref()
     }
 
     /// Returns all groups, sorted by name.
     pub fn groups(&self) -> impl Iterator<Item = (&GroupId, &StoredGroup)> {
         self.groups.iter()
+    }
+
+    /// Returns the groups that have committed offsets in a topic.
+    pub(super) fn readers(&self, topic: &TopicName) -> impl Iterator<Item = &GroupId> {
+        self.readers.get(topic.clone())
     }
 
     /// Applies one record. Any record is accepted in any order, because compaction may have removed others.
@@ -107,13 +115,22 @@ impl Stored {
         partition: PartitionIndex,
         value: Option<&CommittedOffset>,
     ) {
-        self.change(group, |group| match value {
-            Some(value) => {
-                let partitions = group.offsets.entry(topic.clone()).or_default();
-                partitions.insert(partition, value.clone());
+        let (mut had_topic, mut has_topic) = (false, false);
+        self.change(group, |group| {
+            had_topic = group.offsets.contains_key(topic);
+            match value {
+                Some(value) => {
+                    let partitions = group.offsets.entry(topic.clone()).or_default();
+                    partitions.insert(partition, value.clone());
+                }
+                None => group.forget(topic, partition),
             }
-            None => group.forget(topic, partition),
+            has_topic = group.offsets.contains_key(topic);
         });
+        if had_topic != has_topic {
+            let key = |is_there: bool| is_there.then(|| topic.clone());
+            self.readers.replace(group, key(had_topic), key(has_topic));
+        }
     }
 
     /// Returns whether a transaction may change the group's offset in this partition.

@@ -13,6 +13,8 @@ pub(super) enum Timer {
     Join(GroupId),
     /// The deadline for the members' SyncGroup requests has passed.
     Sync(GroupId),
+    /// The offsets of deleted or restored topics must move.
+    Moves,
     /// The next search for expired offsets is due.
     Sweep,
 }

@@ -16,7 +16,7 @@ impl Coordinator {
     /// Gives every member a full session timeout after a replay, and a full rebalance timeout if it has to revoke partitions.
     pub(in crate::group) fn expect_consumers(&mut self, now: Now) {
         let groups =
-            self.stored.groups().filter_map(|(id, group)| Some((id, group.consumer.as_ref()?)));
+            self.stored.groups().filter_map(|(id, group)| Some((id, group.consumer.as_deref()?)));
         for (id, group) in groups {
             for (member, wants) in &group.members {
                 let classic = wants.classic.as_ref().map(|classic| classic.session_timeout);

@@ -440,7 +440,7 @@ impl Run {
     }
 
     fn group(&self) -> Option<&ConsumerGroup> {
-        self.world.machine.stored().group(&GROUP.into())?.consumer.as_ref()
+        self.world.machine.stored().group(&GROUP.into())?.consumer.as_deref()
     }
 
     /// Checks that no partition is read by two members.
