@@ -7,6 +7,7 @@ use protocol::ErrorCode;
 use super::assignors::ASSIGNORS;
 use super::draft::Draft;
 use super::group::member_tombstones;
+use super::pattern_search::PatternSearch;
 use super::soft_state::SoftState;
 use super::subscriptions::Subscriptions;
 use super::{ConsumerGroup, JOIN_EPOCH, LEAVE_EPOCH, PartitionSet, STATIC_LEAVE_EPOCH};
@@ -144,6 +145,11 @@ impl Coordinator {
         let soft_state = self.soft_state.entry(request.group.clone()).or_default();
         soft_state.image = Arc::clone(&request.image);
         if let Some((pattern, _)) = &request.matched {
+            // The image of an unused pattern would keep old metadata alive.
+            let used = self.stored.consumer_group(&request.group).map(|it| &it.subscriptions);
+            soft_state
+                .patterns
+                .retain(|it, _| used.is_some_and(|all| all.patterns.contains_key(it)));
             soft_state.patterns.insert(pattern.clone(), Arc::clone(&request.image));
         }
         let is_current = |owned: &PartitionSet| owned.iter().eq(current.assigned.keys());
@@ -333,13 +339,16 @@ fn stale_pattern(
     draft: &Draft<'_>,
     request: &ConsumerHeartbeat,
     soft_state: Option<&SoftState>,
-) -> Option<Arc<str>> {
+) -> Option<PatternSearch> {
     let pattern = draft.members[&request.member_id].pattern.clone()?;
     let is_matched = request.matched.as_ref().is_some_and(|(matched, _)| *matched == pattern);
     let looked_up = soft_state.and_then(|soft_state| soft_state.patterns.get(&pattern));
     let has_same_topics =
         looked_up.is_some_and(|image| image.topics().has_same_topics(request.image.topics()));
-    (!is_matched && !has_same_topics).then_some(pattern)
+    (!is_matched && !has_same_topics).then(|| {
+        let found = draft.subscriptions.patterns.get(&pattern).cloned();
+        PatternSearch { last: looked_up.cloned().zip(found), pattern }
+    })
 }
 
 impl ConsumerHeartbeat {

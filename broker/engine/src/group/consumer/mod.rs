@@ -40,6 +40,7 @@ mod draft;
 mod group;
 mod heartbeat;
 mod leave;
+mod pattern_search;
 mod reconcile;
 mod soft_state;
 mod state;
@@ -47,6 +48,7 @@ mod subscriptions;
 
 pub use assignors::known_assignor;
 pub use group::ConsumerGroup;
+pub use pattern_search::PatternSearch;
 pub(super) use soft_state::SoftState;
 pub use state::ConsumerGroupState;
 

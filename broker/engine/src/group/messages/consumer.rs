@@ -7,7 +7,7 @@ use std::time::Duration;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
-use crate::group::consumer::{ConsumerGroupState, PartitionSet, PatternMatch};
+use crate::group::consumer::{ConsumerGroupState, PartitionSet, PatternMatch, PatternSearch};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::records::{ClassicMember, Current, Subscription};
 pub use crate::machine::ApiError;
@@ -60,7 +60,7 @@ pub struct ConsumerHeartbeatReply {
     /// The partitions to read; `None` if they have not changed since the last response.
     pub assigned: Option<PartitionSet>,
     /// The member's pattern, if topics have changed since it was last matched. The caller repeats the request with the new matches.
-    pub stale_pattern: Option<Arc<str>>,
+    pub stale_pattern: Option<PatternSearch>,
 }
 
 /// One group of a ConsumerGroupDescribe request.

@@ -11,7 +11,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use super::census::{Anomaly, Census};
 use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
-use crate::metadata::map::ChunkedMap;
+use crate::metadata::map::{Change, ChunkedMap};
 use crate::metadata::record::{PartitionChangeRecord, PartitionRecord, Record, TopicRecord};
 
 /// All topics, by name and by id.
@@ -70,6 +70,18 @@ impl Topics {
     /// Returns whether `self` and `other` have the same topics, regardless of the partitions.
     pub fn has_same_topics(&self, other: &Self) -> bool {
         self.names == other.names
+    }
+
+    /// Returns the names of the topics that only one of `self` and `old` has. A topic that was restored under a new name has two.
+    pub fn names_changed_since<'a>(&'a self, old: &'a Self) -> Vec<&'a TopicName> {
+        let mut names = Vec::new();
+        for change in self.names.changes(&old.names, |was, is| was == is) {
+            match change {
+                Change::Added(_, name) | Change::Removed(_, name) => names.push(name),
+                Change::Changed(_, was, is) => names.extend([was, is]),
+            }
+        }
+        names
     }
 
     /// Returns whether there are no topics.

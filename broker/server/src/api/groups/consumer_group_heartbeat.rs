@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::group::consumer::{PartitionSet, PatternMatch};
+use engine::group::consumer::{PartitionSet, PatternMatch, PatternSearch};
 use engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId};
 use engine::metadata::Image;
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
@@ -82,7 +82,7 @@ async fn retry_with_pattern(
     permissions: &Permissions,
     heartbeat: ConsumerHeartbeat,
     first_reply: &ConsumerHeartbeatReply,
-    pattern: &Arc<str>,
+    pattern: &PatternSearch,
 ) -> Result<ConsumerHeartbeatReply, ApiError> {
     let matched = resolve_pattern(pattern, &heartbeat.image, permissions)?;
     let heartbeat =
@@ -119,7 +119,9 @@ fn heartbeat(
     };
     let pattern = request.subscribed_topic_regex.as_ref();
     let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
-    let resolve = |pattern| resolve_pattern(pattern, &image, permissions);
+    let resolve = |pattern: &Arc<str>| {
+        resolve_pattern(&PatternSearch::new(Arc::clone(pattern)), &image, permissions)
+    };
     let matched = pattern.as_ref().and_then(Option::as_ref).map(resolve).transpose()?;
     let group: GroupId = copied(&request.group_id);
     let member_id = match request.member_id.is_empty() {
@@ -160,19 +162,19 @@ fn heartbeat(
 
 /// Returns the topics that match a pattern.
 fn resolve_pattern(
-    wanted: &Arc<str>,
+    search: &PatternSearch,
     image: &Image,
     permissions: &Permissions,
 ) -> Result<PatternMatch, ApiError> {
-    let regex = pattern::whole(wanted)
+    let regex = pattern::whole(&search.pattern)
         .map_err(|message| ApiError::new(ErrorCode::InvalidRegularExpression, message))?;
-    let topics = image.topics().iter().filter(|topic| {
-        !topic.name.is_internal()
-            && permissions.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
-            && regex.is_match(&topic.name)
-    });
+    let is_match = |name: &TopicName| {
+        !name.is_internal()
+            && permissions.may_see(Operation::Describe, ResourceType::Topic, name)
+            && regex.is_match(name)
+    };
     // The client chooses the pattern and the names, so this must not hold up a network thread.
-    Ok((wanted.clone(), step_aside(|| topics.map(|topic| topic.name.clone()).collect())))
+    Ok(step_aside(|| search.run(image, is_match)))
 }
 
 fn refusal(refused: &ApiError) -> ConsumerGroupHeartbeatResponse {

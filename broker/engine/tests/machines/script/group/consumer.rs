@@ -113,7 +113,7 @@ pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) 
         Err(refused) => format!("heartbeat {}", refused.code.name()),
         Ok(ConsumerHeartbeatReply { epoch, assigned, stale_pattern, .. }) => {
             let reads = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
-            let stale = stale_pattern.as_ref().map(|pattern| format!(", {pattern} is stale"));
+            let stale = stale_pattern.as_ref().map(|it| format!(", {} is stale", it.pattern));
             let ok = ErrorCode::None.name();
             let (reads, stale) = (reads.unwrap_or_default(), stale.unwrap_or_default());
             format!("heartbeat {ok} epoch={epoch}{reads}{stale}")
