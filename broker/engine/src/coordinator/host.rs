@@ -5,6 +5,7 @@
 //! is parked, too, until the log is acknowledged up to its current end: it may depend on records that are not acknowledged yet.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -52,6 +53,10 @@ impl<M: PartitionMachine> Host<M> {
 
     pub(super) fn machine(&self) -> &M {
         &self.machine
+    }
+
+    pub(super) fn take_resized(&mut self) -> Vec<Arc<str>> {
+        self.machine.take_resized()
     }
 
     /// Passes an input to the machine, and adds the outputs that can be released now to `released`. After an error, nothing was

@@ -79,6 +79,11 @@ pub trait PartitionMachine:
         Vec::new()
     }
 
+    /// Returns the ids whose footprints may have changed since the last call, or since the replay.
+    fn take_resized(&mut self) -> Vec<Arc<str>> {
+        Vec::new()
+    }
+
     /// Returns an input's transaction, and when it was verified as open. The input is refused if the transaction may have ended since.
     fn verified(_: &Self::Input) -> Option<(Producer, MarkerCursor)> {
         None
@@ -159,6 +164,10 @@ impl PartitionMachine for group::Coordinator {
         self.stored().groups().map(|(id, _)| (id.as_str().into(), self.footprint(id))).collect()
     }
 
+    fn take_resized(&mut self) -> Vec<Arc<str>> {
+        self.take_resized().iter().map(|id| id.as_str().into()).collect()
+    }
+
     fn verified(input: &group::Input) -> Option<(Producer, MarkerCursor)> {
         match input {
             group::Input::Request(_, group::Request::StageOffsets(staged)) => {
@@ -229,6 +238,10 @@ impl PartitionMachine for txn::Coordinator {
 
     fn footprints(&self) -> Vec<(Arc<str>, usize)> {
         self.stored().keys().map(|id| (id.as_str().into(), self.footprint(id))).collect()
+    }
+
+    fn take_resized(&mut self) -> Vec<Arc<str>> {
+        self.take_resized().iter().map(|id| id.as_str().into()).collect()
     }
 
     fn request_ticket(input: &txn::Input) -> Option<Ticket> {

@@ -196,6 +196,14 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
+    /// Returns the ids whose footprints may have changed since the last call, or since the machine was loaded.
+    pub fn take_resized(&mut self) -> Vec<Arc<str>> {
+        match &mut self.stage {
+            Stage::Active(active) => active.host.take_resized(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the offset that must be acknowledged before all waiting requests are answered.
     pub fn waits_for(&self) -> Option<Offset> {
         match &self.stage {

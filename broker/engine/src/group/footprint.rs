@@ -1,6 +1,7 @@
 //! The footprint of a group: an upper bound on its memory, which the host charges to a tenant. It decides nothing in the machine.
 //!
-//! Measuring a group visits all of it. So the host does that rarely, and meanwhile adds the growth that each request may cause.
+//! Measuring a group visits all of it. So the host does that rarely, and only after a change. Meanwhile it adds the growth that each
+//! request may cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +18,7 @@ use super::kinds::Caller;
 use super::machine::Coordinator;
 use super::member::Member;
 use super::messages::{ConsumerHeartbeat, JoinGroup, OffsetCommit, Protocol, SyncGroup};
-use super::records::CommittedOffset;
+use super::records::{CommittedOffset, Record};
 use super::roster::{Kind, Roster};
 use super::share::{Partitions, ShareAction, ShareAdmin, ShareGroup, ShareHeartbeat};
 use super::size::topology_items;
@@ -68,6 +69,26 @@ impl Coordinator {
         let parts = [stored, live, staged, reported];
         let parts = parts.into_iter().flatten().reduce(|sum, more| sum + more);
         parts.map_or(0, |bytes| GROUP_BYTES + id.len() + bytes)
+    }
+
+    /// Returns the groups whose footprints may have changed since the last call, or since the replay.
+    pub fn take_resized(&mut self) -> BTreeSet<GroupId> {
+        std::mem::take(&mut self.resized)
+    }
+
+    /// Notes the groups that a record is about to change.
+    pub(super) fn note_resized(&mut self, record: &Record) {
+        match record {
+            Record::Offset { group, .. }
+            | Record::Group { group, .. }
+            | Record::Consumer { group, .. }
+            | Record::Share(group, _)
+            | Record::Streams(group, _)
+            | Record::Staged { group, .. } => drop(self.resized.insert(group.clone())),
+            Record::Ended { producer, .. } => {
+                self.resized.extend(self.stored.staged_groups(producer.id).cloned());
+            }
+        }
     }
 
     /// Returns the bytes that a request may add to its group. That is 0 if it only replaces state with state of the same size.

@@ -44,6 +44,8 @@ pub struct Coordinator {
     pub(super) streams: BTreeMap<GroupId, StreamsMemory>,
     /// Soft: the state of the share groups that have members.
     pub(super) shares: BTreeMap<GroupId, ShareMemory>,
+    /// Soft: the groups whose footprints may have changed since the host last asked.
+    pub(super) resized: BTreeSet<GroupId>,
     /// Soft: true after the first input, which loads the stored groups that have members into `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
@@ -73,6 +75,10 @@ impl Machine for Coordinator {
     }
 
     fn apply(&mut self, record: &Record) {
+        // The host measures all groups after a replay.
+        if self.awake {
+            self.note_resized(record);
+        }
         self.stored.apply(record);
     }
 
@@ -158,6 +164,7 @@ impl Coordinator {
             empty_since: BTreeMap::new(),
             streams: BTreeMap::new(),
             shares: BTreeMap::new(),
+            resized: BTreeSet::new(),
             awake: false,
             generations: 0,
         }
@@ -256,8 +263,9 @@ impl Coordinator {
         out: &mut Out<Self>,
         act: impl FnOnce(&mut ClassicGroup, &mut Context<'_>) -> R,
     ) -> Option<R> {
-        let Self { config, live, timers, generations, .. } = self;
+        let Self { config, live, timers, generations, resized, .. } = self;
         let group = live.get_mut(id)?;
+        resized.insert(id.clone());
         let result = act(group, &mut Context { now, config, timers, out, generations });
         if group.is_idle() {
             self.forget_live(id);
@@ -268,6 +276,7 @@ impl Coordinator {
     /// Drops the soft state of a group that is empty or gone.
     pub(super) fn forget_live(&mut self, id: &GroupId) {
         let Some(group) = self.live.remove(id) else { return };
+        self.resized.insert(id.clone());
         self.timers.cancel(&Timer::Join(id.clone()));
         self.timers.cancel(&Timer::Sync(id.clone()));
         for member in group.pending.keys() {

@@ -116,6 +116,12 @@ impl Staged {
         self.groups.contains_key(group)
     }
 
+    /// Returns the group of each offset that the producer's open transaction has staged.
+    pub(super) fn groups_of(&self, producer: ProducerId) -> impl Iterator<Item = &GroupId> {
+        let positions = self.open.get(&producer).into_iter().flat_map(|open| &open.positions);
+        positions.map(|(group, ..)| group)
+    }
+
     /// Returns the epoch of the producer's open transaction, if the transaction has staged offsets.
     pub(super) fn epoch(&self, producer: ProducerId) -> Option<ProducerEpoch> {
         self.open.get(&producer).map(|open| open.epoch)

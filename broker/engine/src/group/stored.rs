@@ -160,6 +160,11 @@ impl Stored {
         self.staged.of_group(group)
     }
 
+    /// Returns the group of each offset that the producer's open transaction has staged.
+    pub(super) fn staged_groups(&self, producer: ProducerId) -> impl Iterator<Item = &GroupId> {
+        self.staged.groups_of(producer)
+    }
+
     /// Returns the epoch of the producer's open transaction, if the transaction has staged offsets.
     pub fn staged_under(&self, producer: ProducerId) -> Option<ProducerEpoch> {
         self.staged.epoch(producer)

@@ -1,5 +1,7 @@
 //! The footprint of a transactional id: an estimate of its memory, which the host charges to a tenant. It decides nothing in the machine.
 
+use std::collections::BTreeSet;
+
 use super::ids::TransactionalId;
 use super::input::Request;
 use super::machine::Coordinator;
@@ -14,6 +16,11 @@ impl Coordinator {
     pub fn footprint(&self, id: &TransactionalId) -> usize {
         let known = self.stored.get(id);
         known.map_or(0, |known| ID_BYTES + id.len() + known.partitions.len() * PARTITION_BYTES)
+    }
+
+    /// Returns the ids whose footprints may have changed since the last call, or since the replay.
+    pub fn take_resized(&mut self) -> BTreeSet<TransactionalId> {
+        std::mem::take(&mut self.resized)
     }
 
     /// Returns the bytes that a client's request may add.

@@ -31,6 +31,8 @@ pub struct Coordinator {
     /// Soft state: the number of decisions so far.
     pub(super) decisions: u64,
     pub(super) timers: Timers,
+    /// Soft state: the ids whose footprints may have changed since the host last asked.
+    pub(super) resized: BTreeSet<TransactionalId>,
     /// Soft state: true after the first input, which starts the timers of the stored transactions.
     awake: bool,
 }
@@ -70,6 +72,10 @@ impl Machine for Coordinator {
     }
 
     fn apply(&mut self, record: &Record) {
+        // The host measures all ids after a replay.
+        if self.awake {
+            self.resized.insert(record.id.clone());
+        }
         match &record.value {
             Some(value) => drop(self.stored.insert(record.id.clone(), value.clone())),
             None => drop(self.stored.remove(&record.id)),
@@ -96,6 +102,7 @@ impl Coordinator {
             pending_markers: BTreeMap::new(),
             decisions: 0,
             timers: Timers::default(),
+            resized: BTreeSet::new(),
             awake: false,
         }
     }

@@ -2,9 +2,12 @@
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a request that would add to it is
 //! refused. The charges are soft state: after a coordinator has moved, a group is inherited until it grows again.
+//!
+//! An id is measured again only after its charge or its state has changed, so abandoned ids cost no time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use engine::coordinator::PartitionMachine;
@@ -32,11 +35,25 @@ const IDS_PER_TURN: usize = 100;
 pub(super) struct Charges {
     stored: Arc<StoredState>,
     by_id: Mutex<BTreeMap<Arc<str>, Charge>>,
+    /// The ids whose charges are estimates.
+    unsettled: Mutex<BTreeSet<Arc<str>>>,
+    /// True if any charge may be wrong.
+    is_doubted: AtomicBool,
 }
 
 impl Charges {
     pub(super) fn new(stored: Arc<StoredState>) -> Self {
-        Self { stored, by_id: Mutex::default() }
+        Self {
+            stored,
+            by_id: Mutex::default(),
+            unsettled: Mutex::default(),
+            is_doubted: AtomicBool::new(false),
+        }
+    }
+
+    /// Has all ids measured again. A machine that was dropped or replaced no longer reports its changes.
+    pub(super) fn doubt_all(&self) {
+        self.is_doubted.store(true, Ordering::Release);
     }
 
     /// Charges the ids that a coordinator has loaded, unless a tenant still pays for them.
@@ -65,6 +82,7 @@ impl Charges {
         };
         if fits {
             by_id.insert(id.into(), account.charge(HOLDING, bytes));
+            self.unsettled.lock().insert(id.into());
         }
         fits
     }
@@ -77,28 +95,42 @@ impl Charges {
         payer.is_none_or(|payer| self.grow(id, more, payer))
     }
 
-    /// Sets each charge to the footprint of its id, and drops those of ids that are gone from this broker.
+    /// Sets each charge that may be wrong to the footprint of its id, and drops those of ids that are gone from this broker.
     async fn settle<M: PartitionMachine + 'static>(
         &self,
         coordinators: &CoordinatorMap<M>,
         footprint: fn(&M, &str) -> usize,
     ) {
-        let ids = Vec::from_iter(self.by_id.lock().keys().cloned());
+        let ids = Vec::from_iter(self.take_unsettled(coordinators));
         for ids in ids.chunks(IDS_PER_TURN) {
             for id in ids {
-                match coordinators.of(id) {
-                    None => self.set(id, 0),
+                let bytes = match coordinators.of(id) {
+                    None => Some(0),
                     // Each attempt would block this thread while the disk is slow.
-                    Some(coordinator) if coordinator.hosted.monitor().is_hung() => {}
-                    Some(coordinator) => {
-                        if let Some(bytes) = coordinator.inspect(|it| footprint(it, id)) {
-                            self.set(id, bytes);
-                        }
-                    }
+                    Some(coordinator) if coordinator.hosted.monitor().is_hung() => None,
+                    Some(coordinator) => coordinator.inspect(|it| footprint(it, id)),
+                };
+                match bytes {
+                    Some(bytes) => self.set(id, bytes),
+                    None => drop(self.unsettled.lock().insert(Arc::clone(id))),
                 }
             }
             platform::wakes::yield_now().await;
         }
+    }
+
+    fn take_unsettled<M: PartitionMachine + 'static>(
+        &self,
+        coordinators: &CoordinatorMap<M>,
+    ) -> BTreeSet<Arc<str>> {
+        let mut ids = std::mem::take(&mut *self.unsettled.lock());
+        if self.is_doubted.swap(false, Ordering::AcqRel) {
+            ids.extend(self.by_id.lock().keys().cloned());
+        }
+        let all = coordinators.all();
+        let healthy = all.iter().filter(|it| !it.hosted.monitor().is_hung());
+        ids.extend(healthy.flat_map(|it| it.take_resized()));
+        ids
     }
 
     fn set(&self, id: &str, bytes: usize) {
@@ -114,6 +146,9 @@ impl Charges {
 /// Keeps the charges true, and reports refusals.
 pub(super) async fn run(broker: Arc<Broker>) {
     let all = &broker.coordinators;
+    // After a panic, the ids that were being measured are forgotten.
+    all.groups.charges.doubt_all();
+    all.transactions.charges.doubt_all();
     loop {
         sleep(SETTLE_INTERVAL).await;
         all.groups.charges.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;

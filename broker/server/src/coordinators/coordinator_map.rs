@@ -247,6 +247,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let known = self.coordinators.write().remove(&partition);
         if let Some(known) = known {
             known.give_up();
+            self.charges.doubt_all();
         }
     }
 
@@ -300,6 +301,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let (moves, gone) = TopicMove::after_loading(&self.controller.image(), &topics);
         coordinator.lock().term.loaded(self.clock.now(), loaded);
         coordinator.follow_topics(&moves, &gone);
+        self.charges.doubt_all();
     }
 }
 
@@ -361,6 +363,12 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     /// Reads from the coordinator's state machine, if it is loaded.
     pub(super) fn inspect<R>(&self, inspect: impl FnOnce(&M) -> R) -> Option<R> {
         self.lock_with(Patience::Brief)?.term.machine().map(inspect)
+    }
+
+    /// Returns the ids whose footprints may have changed. A coordinator that is stuck keeps them for the next call.
+    pub(super) fn take_resized(&self) -> Vec<Arc<str>> {
+        let state = self.lock_with(Patience::Brief);
+        state.map(|mut state| state.term.take_resized()).unwrap_or_default()
     }
 
     fn next(self: &Arc<Self>, clock: Clock) -> Next<M> {

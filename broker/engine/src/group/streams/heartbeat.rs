@@ -169,6 +169,7 @@ impl Coordinator {
         memory.notes = notes;
         if offsets.is_some() {
             memory.set_offsets(&caller.member, offsets);
+            self.resized.insert(caller.group.clone());
         }
         memory
     }
