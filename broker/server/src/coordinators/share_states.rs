@@ -82,12 +82,17 @@ impl Broker {
             .map(|_| end)
     }
 
-    /// Returns the partitions of the share coordinators, each with whether it has a state of a topic that is gone for good.
-    pub(crate) fn share_state_logs(&self) -> Vec<(Arc<HostedPartition>, bool)> {
-        let image = self.image();
-        let has_orphans = |machine: &share::Coordinator| machine.has_orphans(&image);
+    /// Returns the partitions of the share coordinators that are loaded.
+    pub(crate) fn share_state_logs(&self) -> Vec<Arc<HostedPartition>> {
         let all = self.coordinators.share_states.all().into_iter();
-        all.filter_map(|it| Some((Arc::clone(&it.hosted), it.inspect(has_orphans)?))).collect()
+        all.filter_map(|it| it.inspect(|_| Arc::clone(&it.hosted))).collect()
+    }
+
+    /// Returns whether a share coordinator has a state of a topic that is gone for good. This visits all of its states.
+    pub(crate) fn has_share_orphans(&self, index: PartitionIndex) -> bool {
+        let image = self.image();
+        let coordinator = self.coordinators.share_states.at(index);
+        coordinator.and_then(|it| it.inspect(|machine| machine.has_orphans(&image))) == Some(true)
     }
 }
 

@@ -104,9 +104,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
 impl Driver {
     /// Follows the clock and the metadata, until the share-partition is no longer needed here.
     async fn keep_time(&self) {
-        let broker = Arc::clone(&self.broker);
         let share = Arc::clone(&self.share);
-        let mut images = broker.controller.subscribe();
         let mut changed = share.changed.subscribe();
         let mut review_at = Instant::now() + REVIEW_INTERVAL;
         let mut is_stale = true;
@@ -120,7 +118,7 @@ impl Driver {
             }
             is_stale = tokio::select! {
                 biased;
-                image = images.changed() => if image.is_ok() { true } else { return },
+                () = share.outdated.notified() => true,
                 _ = timeout_at(wake_at, changed.changed()) => false,
             };
             if Instant::now() >= review_at {

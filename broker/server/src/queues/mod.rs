@@ -13,12 +13,12 @@ mod loading;
 mod originals;
 pub(crate) mod partition;
 pub(crate) mod sessions;
+mod share_partitions;
 mod tasks;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use engine::metadata::{Image, TopicRef};
+use engine::metadata::{Diff, Image, TopicRef};
 use engine::share::Key;
 use parking_lot::Mutex;
 use protocol::ErrorCode;
@@ -28,6 +28,7 @@ use tokio::sync::Notify;
 
 use self::partition::{Attachment, SharePartition};
 use self::sessions::{Session, Sessions};
+use self::share_partitions::SharePartitions;
 pub(crate) use self::tasks::start;
 use crate::Broker;
 
@@ -35,7 +36,7 @@ use crate::Broker;
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
     pub(crate) sessions: Arc<Sessions>,
-    partitions: Mutex<BTreeMap<Key, Arc<SharePartition>>>,
+    partitions: Mutex<SharePartitions<Arc<SharePartition>>>,
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
     created: Notify,
@@ -59,7 +60,19 @@ impl Shares {
 
     /// Returns the group of each share-partition.
     pub(crate) fn groups(&self) -> Vec<Arc<str>> {
-        self.partitions.lock().keys().map(|key| Arc::clone(&key.group)).collect()
+        self.partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
+    }
+
+    /// Wakes the tasks of the share-partitions that a change of the metadata concerns.
+    fn follow_metadata(&self, old: &Image, new: &Image) {
+        if self.partitions.lock().is_empty() {
+            return;
+        }
+        let diff = Diff::between(old, new);
+        let all = self.partitions.lock();
+        for share in all.concerned_by(&diff) {
+            share.outdated.notify_one();
+        }
     }
 }
 
@@ -97,9 +110,10 @@ impl Broker {
 
     /// Describes the share-partitions on this broker, each with its group. `group` selects those of one group.
     pub fn queues(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
-        let is_wanted =
-            |share: &&Arc<SharePartition>| group.is_none_or(|group| *share.key.group == *group);
-        let all = Vec::from_iter(self.shares.partitions.lock().values().filter(is_wanted).cloned());
+        let all = match group {
+            Some(group) => Vec::from_iter(self.shares.partitions.lock().of_group(group).cloned()),
+            None => Vec::from_iter(self.shares.partitions.lock().all().cloned()),
+        };
         all.iter().map(|share| (Arc::clone(&share.key.group), share.describe())).collect()
     }
 

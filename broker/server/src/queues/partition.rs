@@ -61,6 +61,8 @@ pub(crate) struct SharePartition {
     state: Mutex<State>,
     /// Notifies its task of new work.
     pub(crate) changed: watch::Sender<()>,
+    /// Notifies its task that its leader or its settings may have changed.
+    pub(super) outdated: Notify,
     /// The number of completed rounds, and whether it is closed.
     progress: watch::Sender<(u64, bool)>,
 }
@@ -223,6 +225,7 @@ impl SharePartition {
             seed: broker.platform.random.uuid().as_u128(),
             state: Mutex::new(state),
             changed: watch::Sender::new(()),
+            outdated: Notify::new(),
             progress: watch::Sender::new((0, false)),
         }))
     }

@@ -22,9 +22,11 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.restarted("the pruning of share states", broker, prune);
 }
 
-/// Runs until it is aborted, which also aborts the drivers.
+/// Starts the drivers, and tells them of new metadata. Runs until it is aborted, which also aborts the drivers.
 async fn drive(broker: Arc<Broker>) {
     let mut drivers = JoinSet::new();
+    let mut images = broker.controller.subscribe();
+    let mut seen = Arc::clone(&images.borrow_and_update());
     loop {
         tokio::select! {
             biased;
@@ -33,6 +35,11 @@ async fn drive(broker: Arc<Broker>) {
             new = broker.shares.take_new() => for share in new {
                 drivers.spawn(platform::wakes::noted(driver::run(Arc::clone(&broker), share)));
             },
+            Ok(()) = images.changed() => {
+                let image = Arc::clone(&images.borrow_and_update());
+                broker.shares.follow_metadata(&seen, &image);
+                seen = image;
+            }
         }
     }
 }
@@ -54,14 +61,14 @@ async fn prune(broker: Arc<Broker>) {
                 .forget_queues(|group, _| present.iter().all(|groups| !groups.contains(group)));
             present[0] = std::mem::take(&mut present[1]);
         }
-        for (hosted, has_orphans) in broker.share_state_logs() {
+        for hosted in broker.share_state_logs() {
             let (index, Ok(offsets)) =
                 (hosted.id.partition, hosted.lock_briefly().map(|it| it.offsets()))
             else {
                 continue;
             };
             let new = offsets.end.get() - pruned.get(&index).unwrap_or(&offsets.start).get();
-            if new >= PRUNE_RECORDS || (is_due && (new != 0 || has_orphans)) {
+            if new >= PRUNE_RECORDS || (is_due && (new != 0 || broker.has_share_orphans(index))) {
                 match broker.prune_share_states(index).await {
                     Ok(end) => drop(pruned.insert(index, end)),
                     Err(code) => {
