@@ -125,7 +125,7 @@ pub struct ListTransactions {
     /// The states to list, by Kafka's names; empty for all.
     pub states: Vec<String>,
     /// The producers to list; empty for all.
-    pub producers: Vec<ProducerId>,
+    pub producers: BTreeSet<ProducerId>,
     /// If set, lists only transactions that have been open for longer than this.
     pub open_for: Option<Duration>,
 }
