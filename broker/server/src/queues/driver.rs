@@ -82,7 +82,8 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
                 state_batches: changes.batches,
             })
         });
-        match loading::decide(broker, share, &request).await {
+        // The box keeps the state of a call out of the tasks of idle share-partitions.
+        match Box::pin(loading::decide(broker, share, &request)).await {
             Ok(Reply::Done) if version.is_some() => {}
             Ok(Reply::State(it))
                 if (it.state_epoch, it.leader_epoch) == (state_epoch, leader_epoch) => {}
