@@ -81,7 +81,7 @@ class Members(Dimension):
 
 
 class ShareGroups(Dimension):
-    """Share groups on the busy topic, each with one member that has fetched once."""
+    """Share groups on the busy topic, each with one member that has fetched once on its own connection."""
 
     unit = "share groups"
     smallest = 100, 1
@@ -92,9 +92,13 @@ class ShareGroups(Dimension):
         self.member = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         self.epochs = {}
         wire.await_coordinator(self.broker.port, "queue-0")
+        # The first group creates the partitions of `__share_group_state`, which must not count as the memory of each group.
+        self.join(["first"])
 
     def add(self, numbers):
-        groups = [f"queue-{number}" for number in numbers]
+        self.join([f"queue-{number}" for number in numbers])
+
+    def join(self, groups):
         # All groups join before any waits for its assignment, so that their waits overlap.
         joined = {group: requests.patiently(lambda: self.beat(group)) for group in groups}
         for group, topic_id in joined.items():
