@@ -22,9 +22,9 @@ use super::{PROCESS, heap};
 const TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Returns the request with which a member joins a group with these topics.
-type Join = fn(Caller, &[String]) -> Request;
+pub(super) type Join = fn(Caller, &[String]) -> Request;
 
-fn classic(caller: Caller, topics: &[String]) -> Request {
+pub(super) fn classic(caller: Caller, topics: &[String]) -> Request {
     let mut metadata = vec![0_u8, 0];
     metadata.put_i32(topics.len() as i32);
     for name in topics {
@@ -50,7 +50,7 @@ fn classic(caller: Caller, topics: &[String]) -> Request {
     })
 }
 
-fn consumer(caller: Caller, topics: &[String]) -> Request {
+pub(super) fn consumer(caller: Caller, topics: &[String]) -> Request {
     Request::from(ConsumerHeartbeat {
         group: caller.group,
         member_id: caller.member,
@@ -71,12 +71,12 @@ fn consumer(caller: Caller, topics: &[String]) -> Request {
     })
 }
 
-fn share(caller: Caller, topics: &[String]) -> Request {
+pub(super) fn share(caller: Caller, topics: &[String]) -> Request {
     let topics = Some(topics.iter().map(|name| text(name)).collect());
     Request::from(ShareHeartbeat { caller, epoch: 0, rack: None, topics })
 }
 
-fn streams(caller: Caller, topics: &[String]) -> Request {
+pub(super) fn streams(caller: Caller, topics: &[String]) -> Request {
     let part = Subtopology {
         subtopology_id: text("0"),
         source_topics: topics.iter().map(|name| text(name)).collect(),
@@ -94,7 +94,7 @@ fn streams(caller: Caller, topics: &[String]) -> Request {
     Request::from(StreamsHeartbeat { caller, request, settings: StreamsSettings::default() })
 }
 
-fn caller(group: &GroupId, number: u64, image: &Arc<Image>) -> Caller {
+pub(super) fn caller(group: &GroupId, number: u64, image: &Arc<Image>) -> Caller {
     Caller {
         group: group.clone(),
         member: MemberId::new(&format!("member-{number}")),

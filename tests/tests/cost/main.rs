@@ -11,6 +11,7 @@
 mod bystander;
 mod fixture;
 mod footprints;
+mod group_growth;
 mod heap;
 mod items;
 mod lookups;

@@ -496,6 +496,7 @@ fn tell(name: &str) -> Result<(), String> {
 }
 
 stories! {
+    a_deleted_topic_reaches_only_its_groups
     administrators_remove_static_members
     assignments_have_limits
     assignor_that_nobody_chose

@@ -1,0 +1,278 @@
+//! A group's work costs its own size, whatever else its coordinator holds. The tests count allocated bytes, and names that are visited.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::group::share::{ShareAction, ShareAdmin};
+use engine::group::{
+    Caller, CommitPartition, CommitTopic, ConsumerHeartbeat, Coordinator, Generation, GroupConfig,
+    GroupId, Input, MemberId, OffsetCommit, Reply, Request,
+};
+use engine::machine::{Effects, Instant, Machine, Now, Ticket};
+use engine::metadata::{Image, PartitionRecord, Record, TopicRecord};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
+use uuid::Uuid;
+
+use super::footprints::{Join, caller, classic, consumer, share, streams};
+use super::{PROCESS, heap};
+
+const TYPES: [(&str, Join); 3] = [("consumer", consumer), ("share", share), ("streams", streams)];
+const GROUP: &str = "group";
+const TOPIC: &str = "load";
+
+/// A coordinator whose records are committed at once. Each input takes a millisecond.
+struct Host {
+    coordinator: Coordinator,
+    image: Arc<Image>,
+    now: Instant,
+}
+
+impl Host {
+    fn new(partitions: u64) -> Self {
+        Self {
+            coordinator: Coordinator::new(GroupConfig::default()),
+            image: Arc::new(Image::default().apply(&topic(TOPIC, 1, partitions))),
+            now: Instant::default(),
+        }
+    }
+
+    fn handle(&mut self, input: Input) -> Option<Reply> {
+        self.now = self.now.after(Duration::from_millis(1));
+        let mut out = Effects::new();
+        self.coordinator.handle(Now { instant: self.now, wall: TimestampMs(1) }, input, &mut out);
+        let (records, mut outputs) = out.into_parts();
+        records.iter().for_each(|record| self.coordinator.apply(record));
+        outputs.pop().map(|(_, output)| output.reply)
+    }
+
+    fn call(&mut self, request: Request) -> Option<Reply> {
+        // A broker estimates the growth of each request.
+        self.coordinator.growth(&request);
+        self.handle(Input::Request(Ticket(1), request))
+    }
+
+    fn wait(&mut self, wait: Duration) {
+        let until = self.now.after(wait);
+        while let Some(due) = self.coordinator.wake_at().filter(|due| *due <= until) {
+            self.now = self.now.max(due);
+            self.handle(Input::Tick);
+        }
+        self.now = self.now.max(until);
+    }
+
+    fn caller(&self, number: u64) -> Caller {
+        Caller { size_max: usize::MAX, ..caller(&GROUP.into(), number, &self.image) }
+    }
+
+    /// Lets a member join. One that joins again gives up its partitions, and takes those of its target that are free.
+    fn join(&mut self, join: Join, number: u64) {
+        let reply = self.call(join(self.caller(number), &[TOPIC.into()]));
+        if let Some(Reply::ShareHeartbeat(Ok(reply))) = reply
+            && !reply.work.initialize.is_empty()
+        {
+            let (action, image) = (ShareAction::Done(reply.work), Arc::clone(&self.image));
+            self.call(ShareAdmin { group: GROUP.into(), action, image }.into());
+        }
+    }
+
+    fn consumer_join(&self, number: u64) -> ConsumerHeartbeat {
+        match consumer(self.caller(number), &[TOPIC.into()]) {
+            Request::ConsumerHeartbeat(heartbeat) => heartbeat,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn commit(&mut self, group: &GroupId) {
+        let offset = CommitPartition {
+            partition: PartitionIndex(0),
+            offset: Offset(1),
+            leader_epoch: LeaderEpoch::NONE,
+            metadata: "".into(),
+        };
+        let topic = CommitTopic { name: name(TOPIC), id: TopicId::ZERO, partitions: vec![offset] };
+        self.call(Request::from(OffsetCommit {
+            group: group.clone(),
+            generation: Generation::NONE,
+            member_id: MemberId::default(),
+            instance_id: None,
+            retention: None,
+            knows_group_id_not_found: true,
+            topics: vec![topic],
+        }));
+    }
+
+    /// Returns the number of partitions that each member owns.
+    fn shares(&self) -> Vec<usize> {
+        let group = self.coordinator.stored().group(&GROUP.into()).expect("the group exists");
+        let consumers = group.consumer.iter().flat_map(|it| it.current.values());
+        let sharers = group.share().into_iter().flat_map(|it| it.current.values());
+        let streamers = group.streams().into_iter().flat_map(|it| it.current.values());
+        let mut shares = Vec::from_iter(consumers.map(|it| it.assigned.len()));
+        for it in sharers {
+            shares.push(it.assigned_partitions.iter().map(|topic| topic.partitions.len()).sum());
+        }
+        for it in streamers {
+            shares.push(it.active_tasks.iter().map(|part| part.partitions.len()).sum());
+        }
+        shares
+    }
+
+    /// Returns whether the targets cover all changes of the group.
+    fn is_assigned(&self) -> bool {
+        let group = self.coordinator.stored().group(&GROUP.into()).expect("the group exists");
+        group.consumer.as_ref().is_none_or(|it| it.epoch.epoch == it.assignment_epoch)
+            && group.share().is_none_or(|it| it.epoch() == it.assignment_epoch())
+            && group.streams().is_none_or(|it| it.epoch() == it.assignment_epoch())
+    }
+}
+
+fn name(text: &str) -> TopicName {
+    TopicName::new(text).expect("a name")
+}
+
+fn topic(text: &str, id: u128, partitions: u64) -> Vec<Record> {
+    let (id, replicas) = (TopicId(Uuid::from_u128(id)), [NodeId(1)]);
+    let mut records: Vec<Record> = vec![TopicRecord { id, name: name(text) }.into()];
+    for index in (0..partitions as i32).map(PartitionIndex) {
+        records.push(PartitionRecord::new(id, index, &replicas, &replicas).into());
+    }
+    records
+}
+
+fn allocated_by(work: impl FnOnce()) -> isize {
+    let before = heap::allocated_by_this_thread();
+    work();
+    heap::allocated_by_this_thread() - before
+}
+
+/// Forms a group with two partitions for each member. Returns it, and the bytes that this has allocated.
+fn form(join: Join, members: u64) -> (Host, isize) {
+    let mut host = Host::new(2 * members);
+    let bytes = allocated_by(|| {
+        for _ in 0..3 {
+            (0..members).for_each(|number| host.join(join, number));
+            host.wait(Duration::from_secs(1));
+        }
+    });
+    assert_eq!(host.shares(), vec![2; members as usize]);
+    host.coordinator.check().expect("the invariants hold");
+    (host, bytes)
+}
+
+#[test]
+fn forming_a_group_costs_the_same_for_each_member() {
+    let _shared = PROCESS.read();
+    for (kind, join) in TYPES {
+        let [small, large] = [64, 1_024].map(|members| form(join, members).1);
+        // The exponent is at most 1.15.
+        assert!(large <= 24 * small, "{kind}: {small} bytes for 64 members, {large} for 1,024");
+    }
+}
+
+#[test]
+fn a_departure_does_not_copy_the_group() {
+    let _shared = PROCESS.read();
+    let [small, large] = [64, 1_024].map(|members| {
+        let (mut host, _) = form(consumer, members);
+        let leave = ConsumerHeartbeat { epoch: -1, ..host.consumer_join(0) };
+        allocated_by(|| drop(host.call(leave.into())))
+    });
+    assert!(large <= 2 * small, "{small} bytes in a small group, {large} in a large one");
+}
+
+#[test]
+fn only_a_large_group_waits_for_its_assignment_and_for_at_most_a_second() {
+    let _shared = PROCESS.read();
+    for (kind, join) in TYPES {
+        let mut host = Host::new(64);
+        for number in 0..1_000 {
+            host.join(join, number);
+            assert!(host.is_assigned() || number >= 32, "{kind}: member {number} waits");
+            assert!(!host.is_assigned() || number != 32, "{kind}: the joins are not batched");
+        }
+        host.wait(Duration::from_secs(1));
+        host.join(join, 0);
+        assert!(host.is_assigned(), "{kind}");
+    }
+}
+
+#[test]
+fn a_member_that_drops_a_topic_does_not_wait_for_the_next_assignment() {
+    let _shared = PROCESS.read();
+    let types: [(&str, Join); 2] = [("consumer", consumer), ("share", share)];
+    for (kind, join) in types {
+        let mut host = Host::new(64);
+        (0..40).for_each(|number| host.join(join, number));
+        assert!(!host.is_assigned(), "{kind}");
+        host.call(join(host.caller(0), &["other".into()]));
+        assert!(host.is_assigned(), "{kind}");
+    }
+}
+
+#[test]
+fn a_pattern_is_matched_only_against_new_topics() {
+    let _shared = PROCESS.read();
+    let mut host = Host::new(1);
+    let others = (2..1_000_u128).flat_map(|id| topic(&format!("other-{id}"), id, 1));
+    let others = Image::default().apply(&Vec::from_iter(others));
+    host.image = Arc::new(others.apply(&topic(TOPIC, 1, 1)));
+    let join = ConsumerHeartbeat {
+        topics: None,
+        pattern: Some(Some("lo.*".into())),
+        matched: Some(("lo.*".into(), BTreeSet::from([name(TOPIC)]))),
+        ..host.consumer_join(0)
+    };
+    host.call(join.clone().into());
+
+    let added = [topic("logs", 1_000, 1), topic("news", 1_001, 1)].concat();
+    let image = Arc::new(others.apply(&added));
+    let again = ConsumerHeartbeat { matched: None, image: Arc::clone(&image), ..join };
+    let Some(Reply::ConsumerHeartbeat(Ok(reply))) = host.call(again.into()) else {
+        panic!("the member stays");
+    };
+    let mut tested = 0;
+    let (_, found) = reply.stale_pattern.expect("the topics have changed").run(&image, |name| {
+        tested += 1;
+        name.starts_with("lo")
+    });
+    assert_eq!((tested, found), (2, BTreeSet::from([name("logs")])));
+}
+
+#[test]
+fn an_abandoned_group_is_small_and_is_not_measured_again() {
+    let _shared = PROCESS.read();
+    let mut host = Host::new(1);
+    let before = heap::held_by_this_thread();
+    (0..1_000).for_each(|number| host.commit(&format!("group-{number}").into()));
+    assert_eq!(host.coordinator.take_resized().len(), 1_000);
+    let held = (heap::held_by_this_thread() - before).cast_unsigned() / 1_000;
+    let footprint = host.coordinator.footprint(&"group-0".into());
+    assert!(held <= footprint && footprint <= 2_500, "{held} bytes, charged as {footprint}");
+
+    host.wait(Duration::from_secs(3_600));
+    assert!(host.coordinator.take_resized().is_empty());
+    host.handle(Input::TopicsDeleted(vec![name(TOPIC)]));
+    host.wait(Duration::from_secs(1));
+    assert_eq!(host.coordinator.take_resized().len(), 1_000);
+}
+
+/// A change that is not reported would leave its tenant with a wrong charge.
+#[test]
+fn a_group_whose_sessions_expire_is_measured_again() {
+    let _shared = PROCESS.read();
+    let group = GroupId::new(GROUP);
+    let types: [Join; 4] = [classic, consumer, share, streams];
+    for join in types {
+        let mut host = Host::new(4);
+        (0..2).for_each(|number| host.join(join, number));
+        let mut charged = 0;
+        for second in 0..700 {
+            if host.coordinator.take_resized().contains(&group) {
+                charged = host.coordinator.footprint(&group);
+            }
+            assert_eq!(charged, host.coordinator.footprint(&group), "after {second} seconds");
+            host.wait(Duration::from_secs(1));
+        }
+    }
+}
