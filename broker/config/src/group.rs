@@ -23,14 +23,20 @@ inherited_keys! {
     consumer_session_timeout: Ms<i32> = "consumer.session.timeout.ms", at_least(1), from("group.consumer.session.timeout.ms", |broker| broker.groups.group_consumer_session_timeout);
     /// The interval between the heartbeats of this group's members, in milliseconds.
     consumer_heartbeat_interval: Ms<i32> = "consumer.heartbeat.interval.ms", at_least(1), from("group.consumer.heartbeat.interval.ms", |broker| broker.groups.group_consumer_heartbeat_interval);
+    /// The longest wait between two assignments in this group, in milliseconds.
+    consumer_assignment_interval: Ms<i32> = "consumer.assignment.interval.ms", at_least(0), from("group.consumer.assignment.interval.ms", |broker| broker.groups.group_consumer_assignment_interval);
     /// The time without a heartbeat after which a member is removed from this share group, in milliseconds.
     share_session_timeout: Ms<i32> = "share.session.timeout.ms", at_least(1), from("group.share.session.timeout.ms", |broker| broker.queues.share_session_timeout);
     /// The interval between the heartbeats of this share group's members, in milliseconds.
     share_heartbeat_interval: Ms<i32> = "share.heartbeat.interval.ms", at_least(1), from("group.share.heartbeat.interval.ms", |broker| broker.queues.share_heartbeat_interval);
+    /// The longest wait between two assignments in this share group, in milliseconds.
+    share_assignment_interval: Ms<i32> = "share.assignment.interval.ms", at_least(0), from("group.share.assignment.interval.ms", |broker| broker.queues.share_assignment_interval);
     /// The time without a heartbeat after which a member is removed from this streams group, in milliseconds.
     streams_session_timeout: Ms<i32> = "streams.session.timeout.ms", at_least(1), from("group.streams.session.timeout.ms", |broker| broker.queues.streams_session_timeout);
     /// The interval between the heartbeats of this streams group's members, in milliseconds.
     streams_heartbeat_interval: Ms<i32> = "streams.heartbeat.interval.ms", at_least(1), from("group.streams.heartbeat.interval.ms", |broker| broker.queues.streams_heartbeat_interval);
+    /// The longest wait between two assignments in this streams group, in milliseconds.
+    streams_assignment_interval: Ms<i32> = "streams.assignment.interval.ms", at_least(0), from("group.streams.assignment.interval.ms", |broker| broker.queues.streams_assignment_interval);
     /// The time that a member of this share group can lock a record to process it, in milliseconds.
     lock_duration: Ms<i32> = "share.record.lock.duration.ms", at_least(1000), from("group.share.record.lock.duration.ms", |broker| broker.queues.share_record_lock_duration);
     /// The maximum number of times that a record is delivered in this share group.
@@ -85,16 +91,10 @@ inherited_keys! {
     task_offset_interval: Ms<i32> = "streams.task.offset.interval.ms", at_least(1), from("group.streams.task.offset.interval.ms", |broker| broker.queues.streams_task_offset_interval);
 
     no_effect {
-        /// The minimum time between two assignments in this group, in milliseconds.
-        "consumer.assignment.interval.ms": Int = at_least(0), from("group.consumer.assignment.interval.ms", ()), INLINE_ASSIGNMENT;
         /// If true, assignments for this group are computed in the background.
         "consumer.assignor.offload.enable": Boolean = Check::Any, from("group.consumer.assignor.offload.enable", ()), INLINE_ASSIGNMENT;
-        /// The minimum time between two assignments in this share group, in milliseconds.
-        "share.assignment.interval.ms": Int = at_least(0), from("group.share.assignment.interval.ms", ()), INLINE_ASSIGNMENT;
         /// If true, assignments for this share group are computed in the background.
         "share.assignor.offload.enable": Boolean = Check::Any, from("group.share.assignor.offload.enable", ()), INLINE_ASSIGNMENT;
-        /// The minimum time between two assignments in this streams group, in milliseconds.
-        "streams.assignment.interval.ms": Int = at_least(0), from("group.streams.assignment.interval.ms", ()), INLINE_ASSIGNMENT;
         /// The assignor for this streams group.
         "streams.assignor.name": String = Check::Any, fixed(null), ONE_ASSIGNOR;
         /// If true, assignments for this streams group are computed in the background.

@@ -66,6 +66,7 @@ pub(super) fn consumer(caller: Caller, topics: &[String]) -> Request {
         assignor: None,
         owned: Some(PartitionSet::new()),
         session_timeout: TIMEOUT,
+        assignment_interval: caller.assignment_interval,
         image: caller.image,
         classic: None,
     })
@@ -101,6 +102,7 @@ pub(super) fn caller(group: &GroupId, number: u64, image: &Arc<Image>) -> Caller
         client_id: "client".into(),
         client_host: "/127.0.0.1".into(),
         session_timeout: TIMEOUT,
+        assignment_interval: Duration::from_secs(1),
         size_max: 100,
         image: Arc::clone(image),
     }

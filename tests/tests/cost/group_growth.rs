@@ -276,3 +276,19 @@ fn a_group_whose_sessions_expire_is_measured_again() {
         }
     }
 }
+
+#[test]
+fn a_large_group_waits_no_longer_than_its_assignment_interval() {
+    let _shared = PROCESS.read();
+    for (kind, join) in TYPES {
+        for (assignment_interval, is_assigned) in
+            [(Duration::ZERO, true), (Duration::from_secs(1), false)]
+        {
+            let mut host = Host::new(64);
+            (0..40).for_each(|number| host.join(join, number));
+            let caller = Caller { assignment_interval, ..host.caller(40) };
+            host.call(join(caller, &[TOPIC.into()]));
+            assert_eq!(host.is_assigned(), is_assigned, "{kind}, {assignment_interval:?}");
+        }
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::reasons::{
     BY_FEATURE, INLINE_ASSIGNMENT, INLINE_COORDINATOR, MIGRATION, NO_GROUP_LIMITS, PATTERNS,
-    UNCOMPRESSED,
+    SHORT_WAIT, UNCOMPRESSED,
 };
 use crate::check::{Check, at_least};
 use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -47,6 +47,9 @@ section! {
     /// The interval between a member's heartbeats in the consumer protocol, in milliseconds. A group can override it with
     /// `consumer.heartbeat.interval.ms`.
     group_consumer_heartbeat_interval: Ms<i32> = "group.consumer.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
+    /// The longest wait between two assignments in a group with the consumer protocol, in milliseconds.
+    /// A group of over 32 members waits 2 ms for each.
+    group_consumer_assignment_interval: Ms<i32> = "group.consumer.assignment.interval.ms", "1000", at_least(0), CLUSTER_WIDE;
     /// The maximum number of members in a group with the consumer protocol.
     group_consumer_max_size: Count<i32> = "group.consumer.max.size", "2147483647", at_least(1), READ_ONLY;
     /// The assignors for groups with the consumer protocol. If the members do not choose one, the first supported assignor in the list is
@@ -77,12 +80,10 @@ section! {
         "group.consumer.min.heartbeat.interval.ms": Int = "5000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
         /// The maximum heartbeat interval that can be set for a group with the consumer protocol, in milliseconds.
         "group.consumer.max.heartbeat.interval.ms": Int = "15000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
-        /// The minimum time between two assignments in a group with the consumer protocol, in milliseconds.
-        "group.consumer.assignment.interval.ms": Int = "1000", at_least(0), CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The minimum assignment interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.consumer.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, SHORT_WAIT;
         /// The maximum assignment interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.consumer.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, SHORT_WAIT;
         /// If true, assignments for groups with the consumer protocol are computed in the background.
         "group.consumer.assignor.offload.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The directions in which a group with members can switch between the classic and the consumer protocol.

@@ -18,7 +18,7 @@ pub(super) const IMMEDIATE_ELECTION: &str =
     "if enabled, an unclean election happens as soon as no other replica can lead";
 pub(super) const INITIALIZED_BY_HEARTBEAT: &str = "each heartbeat continues the initialization";
 pub(crate) const INLINE_ASSIGNMENT: &str =
-    "a heartbeat computes the assignment, up to a second late in a group of over 32 members";
+    "assignments are computed in the heartbeat that requires them";
 pub(super) const INLINE_COORDINATOR: &str =
     "a coordinator runs on the thread of its partition, and writes immediately";
 pub(super) const KERNEL_BUFFERS: &str =
@@ -61,6 +61,7 @@ pub(super) const QUORUM_BYTES: &str = "controllers choose the size of their fetc
 pub(super) const QUORUM_TIMES: &str =
     "the timeouts of controllers are fixed: they elect a leader within two seconds";
 pub(super) const SAMPLES: &str = "the processing times of the controller are available as metrics";
+pub(super) const SHORT_WAIT: &str = "the size of a group limits its wait between two assignments";
 pub(super) const SNAPSHOTS: &str =
     "the metadata log is truncated at each snapshot, and only contains later records";
 pub(super) const SNAPSHOTS_BY_SIZE: &str =

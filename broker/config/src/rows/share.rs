@@ -17,6 +17,9 @@ section! {
     share_max_session_timeout: Ms<i32> = "group.share.max.session.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The interval between the heartbeats of a share group's members, in milliseconds.
     share_heartbeat_interval: Ms<i32> = "group.share.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
+    /// The longest wait between two assignments in a share group, in milliseconds.
+    /// A group of over 32 members waits 2 ms for each.
+    share_assignment_interval: Ms<i32> = "group.share.assignment.interval.ms", "1000", at_least(0), CLUSTER_WIDE;
     /// The minimum heartbeat interval that can be set for a share group, in milliseconds.
     share_min_heartbeat_interval: Ms<i32> = "group.share.min.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
     /// The maximum heartbeat interval that can be set for a share group, in milliseconds.
@@ -72,6 +75,9 @@ section! {
     streams_max_session_timeout: Ms<i32> = "group.streams.max.session.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The interval between the heartbeats of a streams group's members, in milliseconds.
     streams_heartbeat_interval: Ms<i32> = "group.streams.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
+    /// The longest wait between two assignments in a streams group, in milliseconds.
+    /// A group of over 32 members waits 2 ms for each.
+    streams_assignment_interval: Ms<i32> = "group.streams.assignment.interval.ms", "1000", at_least(0), CLUSTER_WIDE;
     /// The minimum heartbeat interval that can be set for a streams group, in milliseconds.
     streams_min_heartbeat_interval: Ms<i32> = "group.streams.min.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
     /// The maximum heartbeat interval that can be set for a streams group, in milliseconds.
@@ -97,12 +103,10 @@ section! {
     streams_min_task_offset_interval: Ms<i32> = "group.streams.min.task.offset.interval.ms", "15000", at_least(1), READ_ONLY;
 
     no_effect {
-        /// The minimum time between two assignments in a share group, in milliseconds.
-        "group.share.assignment.interval.ms": Int = "1000", at_least(0), CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The minimum assignment interval that can be set for a share group, in milliseconds.
-        "group.share.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.share.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, SHORT_WAIT;
         /// The maximum assignment interval that can be set for a share group, in milliseconds.
-        "group.share.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.share.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, SHORT_WAIT;
         /// The assignors for share groups.
         "group.share.assignors": List = "simple", Check::Any, READ_ONLY, ONE_ASSIGNOR;
         /// If true, assignments for share groups are computed in the background.
@@ -127,12 +131,10 @@ section! {
         "share.coordinator.cold.partition.snapshot.interval.ms": Int = "300000", at_least(1), READ_ONLY, SNAPSHOTS_TO_PRUNE;
         /// The compression codec of `__share_group_state`, as a number; 0 for none.
         "share.coordinator.state.topic.compression.codec": Int = "0", Check::Any, READ_ONLY, UNCOMPRESSED;
-        /// The minimum time between two assignments in a streams group, in milliseconds.
-        "group.streams.assignment.interval.ms": Int = "1000", at_least(0), CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The minimum assignment interval that can be set for a streams group, in milliseconds.
-        "group.streams.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.streams.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, SHORT_WAIT;
         /// The maximum assignment interval that can be set for a streams group, in milliseconds.
-        "group.streams.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
+        "group.streams.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, SHORT_WAIT;
         /// The assignors for streams groups.
         "group.streams.assignors": List = "sticky", Check::Any, READ_ONLY, ONE_ASSIGNOR;
         /// If true, assignments for streams groups are computed in the background.

@@ -30,6 +30,8 @@ pub struct Caller {
     pub client_host: Arc<str>,
     /// The session timeout.
     pub session_timeout: Duration,
+    /// The longest wait between two assignments.
+    pub assignment_interval: Duration,
     /// The maximum number of members.
     pub size_max: usize,
     /// The cluster metadata.

@@ -12,19 +12,17 @@ use crate::machine::Instant;
 const SMALL_MEMBERS_MAX: usize = 32;
 /// The wait for each member of a larger group. It gives the assignments of each group about the same small share of a processor.
 const WAIT_PER_MEMBER: Duration = Duration::from_millis(2);
-/// The longest wait, which is the default of Kafka's `group.consumer.assignment.interval.ms`.
-const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The time of a group's last assignment. It is soft state, so a new coordinator assigns at once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Pace(Option<Instant>);
 
 impl Pace {
-    /// Returns whether a group with this number of members may compute its targets now.
-    pub(super) fn allows(self, now: Instant, members: usize) -> bool {
+    /// Returns whether a group with this number of members may compute its targets now. It never waits longer than `interval`.
+    pub(super) fn allows(self, now: Instant, members: usize, interval: Duration) -> bool {
         let wait = WAIT_PER_MEMBER.saturating_mul(u32::try_from(members).unwrap_or(u32::MAX));
         members <= SMALL_MEMBERS_MAX
-            || self.0.is_none_or(|last| now.since(last) >= wait.min(WAIT_MAX))
+            || self.0.is_none_or(|last| now.since(last) >= wait.min(interval))
     }
 
     /// Notes that the group has computed its targets.

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::consumer as embedded;
@@ -119,6 +120,8 @@ impl Coordinator {
                 known.map(|_| resolve_partitions(&sent.owned, &request.image)).unwrap_or_default(),
             ),
             session_timeout: request.session_timeout,
+            // A classic member would rejoin again and again until the targets are new.
+            assignment_interval: Duration::ZERO,
             image: Arc::clone(&request.image),
             classic: Some(ClassicMember {
                 session_timeout: request.session_timeout,

@@ -81,7 +81,9 @@ impl Coordinator {
             self.generations += u64::from(bumped);
         }
         let may_assign = is_urgent
-            || soft_state.is_none_or(|it| it.pace.allows(now.instant, draft.members.len()));
+            || soft_state.is_none_or(|it| {
+                it.pace.allows(now.instant, draft.members.len(), request.assignment_interval)
+            });
         let has_assigned =
             may_assign && draft.assign(&request.image, self.config.consumer_assignor);
         draft.reconcile(&request.member_id, request.owned.as_ref());
@@ -359,15 +361,14 @@ impl ConsumerHeartbeat {
         self.epoch == JOIN_EPOCH || has_all_fields
     }
 
-    /// Returns whether the member cannot wait for the next batch of changes. Its old target may have topics that it no longer wants, and a
-    /// classic member would rejoin again and again until the targets are new.
+    /// Returns whether the member cannot wait for the next batch of changes. Its old target may have topics that it no longer wants.
     fn is_urgent(&self, known: Option<&Subscription>) -> bool {
         let drops_topics = |known: &Subscription| {
             let changes_pattern = self.pattern.as_ref().is_some_and(|sent| *sent != known.pattern);
             self.topics.as_ref().is_some_and(|sent| !known.topics.is_subset(sent))
                 || (changes_pattern && known.pattern.is_some())
         };
-        self.classic.is_some() || known.is_some_and(drops_topics)
+        known.is_some_and(drops_topics)
     }
 
     /// Returns whether the request leaves a subscription as it is, without a look at its topics. Most heartbeats do.

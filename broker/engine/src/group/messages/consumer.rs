@@ -44,6 +44,8 @@ pub struct ConsumerHeartbeat {
     pub owned: Option<PartitionSet>,
     /// The session timeout.
     pub session_timeout: Duration,
+    /// The longest wait between two assignments.
+    pub assignment_interval: Duration,
     /// The cluster metadata, with all topics.
     pub image: Arc<Image>,
     /// Set if the member uses the classic protocol.

@@ -90,8 +90,10 @@ impl Coordinator {
         // The old target of a member may have topics that it no longer wants.
         let is_urgent =
             has_changed && earlier.is_some_and(|it| drops_topics(&it, &draft.members[member]));
-        let may_assign =
-            is_urgent || memory.is_none_or(|it| it.pace.allows(now.instant, draft.members.len()));
+        let may_assign = is_urgent
+            || memory.is_none_or(|it| {
+                it.pace.allows(now.instant, draft.members.len(), caller.assignment_interval)
+            });
         let (work, has_assigned) = if may_assign && !is_settled {
             assign(&mut draft, &caller, has_changed, now)
         } else {

@@ -99,7 +99,8 @@ impl Coordinator {
         let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed =
             notes.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
-        let may_assign = !is_delayed && notes.pace.allows(now.instant, draft.members.len());
+        let may_assign = !is_delayed
+            && notes.pace.allows(now.instant, draft.members.len(), caller.assignment_interval);
         let has_assigned = assign(
             &mut draft,
             (member, has_changed),

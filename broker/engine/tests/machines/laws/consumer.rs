@@ -235,6 +235,7 @@ impl Run {
             assignor: ["uniform", "range"].get(usize::from(variant % 7)).map(|name| (*name).into()),
             owned: reads,
             session_timeout: Duration::from_secs(30),
+            assignment_interval: Duration::from_secs(1),
             image: Arc::clone(image),
             classic: None,
         };
@@ -400,6 +401,7 @@ impl Run {
             assignor: None,
             owned: None,
             session_timeout: Duration::from_secs(30),
+            assignment_interval: Duration::from_secs(1),
             image: Arc::clone(&self.image),
             classic: None,
         };

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::GroupSettings;
 use engine::group::consumer::{PartitionSet, PatternMatch, PatternSearch};
 use engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId};
 use engine::metadata::Image;
@@ -44,9 +45,8 @@ impl Api for ConsumerGroupHeartbeatRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
         let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
         let settings = broker.resolve_group(&broker.image(), &request.group_id);
-        let (interval, session_timeout) =
-            (settings.consumer_heartbeat_interval, settings.consumer_session_timeout);
-        let heartbeat = match heartbeat(&call, &permissions, &request, session_timeout) {
+        let interval = settings.consumer_heartbeat_interval;
+        let heartbeat = match heartbeat(&call, &permissions, &request, &settings) {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
@@ -102,7 +102,7 @@ fn heartbeat(
     call: &Call<'_>,
     permissions: &Permissions,
     request: &ConsumerGroupHeartbeatRequest,
-    session_timeout: Duration,
+    settings: &GroupSettings,
 ) -> Result<ConsumerHeartbeat, ApiError> {
     let (broker, image) = (call.broker, call.broker.image());
     if !image.features().has_consumer_groups() {
@@ -153,7 +153,8 @@ fn heartbeat(
             });
             places.collect::<PartitionSet>()
         }),
-        session_timeout,
+        session_timeout: settings.consumer_session_timeout,
+        assignment_interval: settings.consumer_assignment_interval,
         image,
         classic: None,
         group,

@@ -99,7 +99,7 @@ where
 pub(super) fn caller(
     call: &Call<'_>,
     [group, member]: [&StrBytes; 2],
-    session_timeout: Duration,
+    [session_timeout, assignment_interval]: [Duration; 2],
     size_max: usize,
 ) -> Caller {
     Caller {
@@ -108,6 +108,7 @@ pub(super) fn caller(
         client_id: call.client_id().into(),
         client_host: format!("/{}", call.peer.address.ip()).into(),
         session_timeout,
+        assignment_interval,
         size_max,
         image: call.broker.image(),
     }

@@ -50,7 +50,7 @@ impl Api for StreamsGroupHeartbeatRequest {
         let caller = caller(
             &call,
             [&request.group_id, &request.member_id],
-            group.streams_session_timeout,
+            [group.streams_session_timeout, group.streams_assignment_interval],
             size_max,
         );
         let settings = StreamsSettings {

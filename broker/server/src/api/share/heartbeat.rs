@@ -56,7 +56,7 @@ impl Api for ShareGroupHeartbeatRequest {
         let caller = caller(
             &call,
             [&request.group_id, &request.member_id],
-            timeout,
+            [timeout, settings.share_assignment_interval],
             broker.config().queues.share_max_size,
         );
         let heartbeat = ShareHeartbeat {

@@ -58,6 +58,7 @@ impl Scenario {
             assignor: command.get("assignor").map(Into::into),
             owned: field("reads", "").map(places),
             session_timeout: self.config.consumer_session_timeout,
+            assignment_interval: std::time::Duration::from_secs(1),
             image: Arc::clone(&self.image),
             classic: None,
         };
