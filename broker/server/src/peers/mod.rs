@@ -21,7 +21,7 @@ use client::platform::Connector;
 use config::{BrokerConfig, Settings};
 use engine::partition::Silence;
 use parking_lot::Mutex;
-use platform::{Clock, Platform, Tasks};
+use platform::{Clock, Platform, Tasks, wakes};
 use protocol::ids::{NodeId, TimestampMs};
 use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode, StrBytes};
@@ -243,7 +243,12 @@ impl Peers {
                 connection
             }
         };
-        let response = async { connection.send(request, version, Duration::ZERO).await?.await };
+        let response = async {
+            let response = connection.send(request, version, Duration::ZERO).await?;
+            // That has woken the writer of a shared connection, which this thread's next append must not hold up.
+            wakes::note();
+            response.await
+        };
         // A broker that dies silently never responds, and others take over its partitions long before the request times out.
         let response = tokio::select! {
             biased;
