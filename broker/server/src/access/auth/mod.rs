@@ -186,7 +186,24 @@ impl Login {
         matches!(self, Self::Pending { auth, .. } if auth.logins.password(user).is_some())
     }
 
-    /// Handles a token from the client, and returns the server's token. This may hash a password, which takes milliseconds.
+    /// Returns whether [`Self::evaluate`] may take milliseconds for this token, because it hashes a password or reads a keytab.
+    pub(crate) fn is_slow(&self, token: &[u8]) -> bool {
+        let Self::Pending { auth, chosen: Some((_, _, exchange)), .. } = self else { return false };
+        match exchange {
+            Exchange::Plain => {
+                let mut parts = std::str::from_utf8(token).unwrap_or_default().split('\0').skip(1);
+                let configured = parts.next().and_then(|user| auth.logins.password(user));
+                let both = configured.zip(parts.next());
+                !both.is_some_and(|(known, given)| are_equal(known.as_bytes(), given.as_bytes()))
+            }
+            Exchange::Scram(_) => scram::names_delegation_token(token),
+            Exchange::Bearer(_) => false,
+            #[cfg(feature = "gssapi")]
+            Exchange::Kerberos(_) => true,
+        }
+    }
+
+    /// Handles a token from the client, and returns the server's token.
     pub fn evaluate(
         &mut self,
         token: &[u8],

@@ -70,7 +70,7 @@ impl Exchange {
         if !["n", "y"].contains(&binding) || !is_same_user {
             return None;
         }
-        let known = match bare.text().ends_with(TOKEN_AUTH) {
+        let known = match names_delegation_token(bare.text().as_bytes()) {
             true => self.token(&user, context),
             false => {
                 let credential = context.image.users().credential(&user, self.hash);
@@ -136,6 +136,11 @@ impl Challenged {
             Step::Authenticated(self.user.clone(), self.source.clone(), signature().into())
         })
     }
+}
+
+/// Returns whether the user name in a client's first message is the id of a delegation token.
+pub(super) fn names_delegation_token(message: &[u8]) -> bool {
+    message.ends_with(TOKEN_AUTH.as_bytes())
 }
 
 /// Returns a decoy credential for an unknown user, which matches no password. Like a real credential it is the

@@ -63,6 +63,23 @@ fn plain_accepts_only_the_right_password() {
     }
 }
 
+/// Previously, every token passed the tasks of its thread to another one, and a flood started hundreds.
+#[test]
+fn only_a_login_that_hashes_a_password_is_slow() {
+    assert!(!Login::NotRequired.is_slow(b"") && !pending().is_slow(b""));
+    for (mechanism, token, is_slow) in [
+        ("PLAIN", "\0ada\0hers", false),
+        ("PLAIN", "\0ada\0his", true),
+        ("PLAIN", "\0eve\0apple", true),
+        ("SCRAM-SHA-256", "n,,n=eve,r=mine", false),
+        ("SCRAM-SHA-256", "n,,n=id,r=mine,tokenauth=true", true),
+    ] {
+        let mut login = pending();
+        assert_eq!(login.choose(mechanism, Framing::Requests), Ok(()));
+        assert_eq!(login.is_slow(token.as_bytes()), is_slow, "{token:?}");
+    }
+}
+
 #[test]
 fn login_steps_out_of_order_are_rejected() {
     let mut login = pending();

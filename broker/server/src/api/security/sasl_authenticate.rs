@@ -75,7 +75,9 @@ pub(in crate::api) fn log_in(
     let known_user = claimed.1.filter(|user| peer.login.knows_user(user, image.users()));
     let is_configured_user = known_user.is_some_and(|user| peer.login.has_configured_user(user));
     let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
-        broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context))
+        // Each handover may start a thread, so a flood of quick logins must cause none.
+        let is_slow = peer.login.is_slow(token);
+        broker.platform.workers.block_in_place_if(is_slow, || peer.login.evaluate(token, context))
     })?;
     peer.record_principal();
     let mut client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
