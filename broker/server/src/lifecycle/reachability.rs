@@ -1,29 +1,45 @@
 //! Checks that this broker can connect to the other brokers, and reports the unreachable ones to the controller.
 //!
-//! Each broker is probed once per heartbeat interval, and reported after half a session timeout without a response.
+//! Each broker is probed once per heartbeat interval, and reported after half a session timeout without a response. In a large cluster,
+//! the brokers take turns while all of them respond. A report always rests on probes of all: the controller ignores one that names most.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use engine::controller::BrokersUnreachable;
 use futures::future::join_all;
+use protocol::ids::NodeId;
 use tokio::time::sleep;
 use tracing::warn;
 
 use crate::Broker;
 
+/// The number of brokers that are probed in one interval while all respond.
+const SAMPLE: usize = 6;
+
+/// A broker, and its broker epoch.
+type Peer = (NodeId, i64);
+
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let (id, mut images) = (broker.node_id, broker.controller.subscribe());
     let (mut failing_since, mut reported) = (BTreeMap::new(), Vec::new());
+    let mut last_sampled = id;
     while images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
         sleep(interval).await;
-        let (image, began) = (broker.image(), broker.platform.clock.instant());
+        let image = broker.image();
         let others = image.brokers().active().filter(|other| other.id != id);
         let others: Vec<_> = others.map(|other| (other.id, other.epoch)).collect();
-        let errors =
-            join_all(others.iter().map(|&(id, epoch)| broker.peers.probe(id, epoch))).await;
+        let has_reached = |&(id, epoch): &Peer| broker.peers.has_reached(id, epoch);
+        if others.len() > SAMPLE && failing_since.is_empty() && others.iter().all(has_reached) {
+            let sample = next_sample(&others, &mut last_sampled);
+            if probe(&broker, &sample).await.iter().all(Option::is_none) {
+                continue;
+            }
+        }
+        let began = broker.platform.clock.instant();
+        let errors = probe(&broker, &others).await;
         let (now, before) = (broker.platform.clock.instant(), std::mem::take(&mut failing_since));
         let mut brokers = Vec::new();
         for (other, error) in others.into_iter().zip(errors) {
@@ -43,5 +59,31 @@ pub(super) async fn run(broker: Arc<Broker>) {
             let _ =
                 broker.controller.submit_within(BrokersUnreachable { id, brokers }, interval).await;
         }
+    }
+}
+
+async fn probe(broker: &Broker, peers: &[Peer]) -> Vec<Option<client::Error>> {
+    join_all(peers.iter().map(|&(id, epoch)| broker.peers.probe(id, epoch))).await
+}
+
+/// Returns the brokers that follow `last` in the ring of ids, and moves `last` on. `others` is sorted.
+fn next_sample(others: &[Peer], last: &mut NodeId) -> Vec<Peer> {
+    let (earlier, later) = others.split_at(others.partition_point(|(id, _)| *id <= *last));
+    let sample: Vec<_> = later.iter().chain(earlier).take(SAMPLE).copied().collect();
+    *last = sample.last().map_or(*last, |(id, _)| *id);
+    sample
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_begin_after_this_broker_and_cover_all_others_in_turn() {
+        let others: Vec<Peer> = (1..=10).filter(|id| *id != 3).map(|id| (NodeId(id), 0)).collect();
+        let mut last = NodeId(3);
+        let mut next = || Vec::from_iter(next_sample(&others, &mut last).iter().map(|it| it.0));
+        assert_eq!(next(), [4, 5, 6, 7, 8, 9].map(NodeId));
+        assert_eq!(next(), [10, 1, 2, 4, 5, 6].map(NodeId));
     }
 }

@@ -186,9 +186,14 @@ impl Peers {
         Ok(connection?)
     }
 
+    /// Returns whether the latest attempt of any task to connect to this process of a broker has succeeded.
+    pub(crate) fn has_reached(&self, to: NodeId, epoch: i64) -> bool {
+        self.reached.lock().get(&to) == Some(&epoch)
+    }
+
     /// Checks that a broker responds. Opens a new connection only if the last one has failed, or belongs to another broker epoch. Returns the error, if any.
     pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
-        if self.reached.lock().get(&to) == Some(&epoch) {
+        if self.has_reached(to, epoch) {
             let request = ApiVersionsRequest::default();
             let ping = self.call_for_task("probe", to, &request, 0);
             if let Ok(Ok(_)) = timeout(CONNECT_WAIT_MAX, ping).await {
