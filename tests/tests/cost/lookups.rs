@@ -105,6 +105,17 @@ fn a_lookup_costs_the_same_among_many_segments() {
     assert!(many <= 2 * few, "{few} bytes among few segments, and {many} among many");
 }
 
+/// A search may load or rebuild indexes, which only the cooling of a warm log releases.
+#[test]
+fn a_search_makes_a_cold_log_warm() {
+    let _shared = PROCESS.read();
+    let mut log = with_records(10, 100);
+    (0..20).for_each(|_| log.cool());
+    assert!(!log.is_warm());
+    log.offset_for_timestamp(TimestampMs(5)).run().expect("searched");
+    assert!(log.is_warm());
+}
+
 /// Appends a transaction of one record, and its abort marker.
 fn abort(log: &mut Log, sequence: i32) {
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(0));
