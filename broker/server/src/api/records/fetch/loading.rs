@@ -34,6 +34,10 @@ impl FetchContext {
             return Ok(());
         };
         metrics.totals.resident_reads.increment();
+        if pieces.is_empty() {
+            // The search holds all segments, which would keep deleted files on the disk while the fetch waits.
+            records.aborted_search = None;
+        }
         self.accept(records, joined(pieces))
     }
 
