@@ -163,9 +163,13 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact. A wrong offset index is
-    /// rebuilt. This blocks.
+    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact, or has left the log. A wrong
+    /// offset index is rebuilt. This blocks.
     pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
+        // A slow inspection would keep a deleted file on the disk.
+        if self.segment.is_retired() {
+            return Ok(false);
+        }
         let until = self.batches.position().saturating_add(bytes);
         while self.batches.position() < until {
             let position = self.batches.position();
@@ -378,6 +382,16 @@ mod tests {
         for offset in 0..20 {
             assert_eq!(read(&log, Offset(offset)), read(&other, Offset(offset)));
         }
+    }
+
+    #[test]
+    fn an_inspection_ends_when_its_segment_leaves_the_log() {
+        let (_, mut log) = written();
+        let first = log.segment_snapshots().next().expect("a segment");
+        let mut inspection = first.inspect().expect("it exists");
+        assert!(inspection.advance(1).expect("intact"));
+        log.truncate_fully_and_start_at(Offset(100), |_| Ok(())).expect("the disk works");
+        assert!(!inspection.advance(1).expect("no damage"));
     }
 
     #[test]
