@@ -121,9 +121,9 @@ section! {
     /// restored from another replica. Sapwood-specific.
     verify_interval: Ms<i64> = "log.verify.interval.ms", "604800000", at_least(0), CLUSTER_WIDE;
     /// The maximum rate at which the segments of one log directory are read to check them for disk errors, in bytes per second. Within it, the
-    /// rate is 10 MiB/s, or as much as it takes to finish in three quarters of `log.verify.interval.ms`. With the defaults, 20 TB take five and a
-    /// quarter days, and 60 TB a week. After a restart, the check resumes where it was. Sapwood-specific.
-    verify_io_max_bytes_per_second: i64 = "log.verify.io.max.bytes.per.second", "104857600", at_least(1), CLUSTER_WIDE;
+    /// check reads as fast as it must to finish in three quarters of `log.verify.interval.ms`, and at least 1 MiB/s. With the defaults, 1 TB is
+    /// read at 2.2 MB/s, and 30 TB take a week. After a restart, the check resumes where it was. Sapwood-specific.
+    verify_io_max_bytes_per_second: i64 = "log.verify.io.max.bytes.per.second", "52428800", at_least(1), CLUSTER_WIDE;
     /// If true, topics with the cleanup policy `compact` are compacted. If false, they grow without limit, including `__consumer_offsets`.
     cleaner_enable: bool = "log.cleaner.enable", "true", Check::Any, READ_ONLY;
     /// The maximum number of logs that are compacted at the same time; 0 disables compaction.

@@ -19,11 +19,13 @@ use crate::logs::hosted::HostedPartition;
 pub(super) const ALL_OFFSETS: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
 
 /// The rate of a round that has plenty of time, in bytes per second.
-const RATE_MIN: f64 = 10.0 * 1024.0 * 1024.0;
+const RATE_MIN: f64 = 1024.0 * 1024.0;
 /// The part of the interval that a round plans to take. The rest is for repairs and new records.
 const PLANNED_SHARE: f64 = 0.75;
 /// The minimum time between two writes of the position, unless rounds are more frequent.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
+/// The minimum time between two measurements of the logs, which may grow during a round.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// A replica, and the offsets whose segments are checked next.
 pub(super) type Turn = (Arc<HostedPartition>, Range<Offset>);
@@ -33,8 +35,9 @@ pub(super) type Turn = (Arc<HostedPartition>, Range<Offset>);
 pub(super) struct Round {
     partitions: Arc<Partitions>,
     log_dir: LogDirId,
-    /// The size of the logs when it began.
+    /// The size of the logs.
     bytes: u64,
+    measured_at: Instant,
     /// The time before which it reads no more.
     due: Instant,
     saved_at: Instant,
@@ -48,13 +51,14 @@ impl Round {
     ) -> Option<(Self, Vec<Turn>)> {
         let plan = move |partitions: &Arc<Partitions>| {
             let hosted = partitions.registry.partitions_in(log_dir);
-            let sizes = hosted.iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
-            let bytes: u64 = sizes.sum();
-            (bytes, turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
+            (bytes_of(&hosted), turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
         };
         let (bytes, turns) = partitions.blocking(plan).await.ok()?;
         let (partitions, now) = (Arc::clone(partitions), Instant::now());
-        Some((Self { partitions, log_dir, bytes, due: now, saved_at: now }, turns))
+        Some((
+            Self { partitions, log_dir, bytes, measured_at: now, due: now, saved_at: now },
+            turns,
+        ))
     }
 
     /// Notes the next segment, and stores its position from time to time.
@@ -75,6 +79,12 @@ impl Round {
 
     /// Waits until it may read on, after it has read this number of bytes.
     pub(super) async fn pace(&mut self, bytes: u64) {
+        if self.measured_at.elapsed() >= MEASURE_INTERVAL {
+            let log_dir = self.log_dir;
+            let measure = move |it: &Arc<Partitions>| bytes_of(&it.registry.partitions_in(log_dir));
+            self.bytes = self.partitions.blocking(measure).await.unwrap_or(self.bytes);
+            self.measured_at = Instant::now();
+        }
         let config = self.partitions.config();
         let rate = rate(self.bytes, config.log.verify_interval)
             .min(config.log.verify_io_max_bytes_per_second.max(1) as f64);
@@ -84,6 +94,11 @@ impl Round {
             sleep_until(self.due).await;
         }
     }
+}
+
+/// Returns the size of the logs. This blocks.
+fn bytes_of(hosted: &[Arc<HostedPartition>]) -> u64 {
+    hosted.iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes())).sum()
 }
 
 /// Returns the rate at which this number of bytes is read in time, in bytes per second.
@@ -116,12 +131,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_default_settings_cover_sixty_terabytes_within_the_interval() {
+    fn the_default_settings_cover_thirty_terabytes_within_the_interval() {
         let log = BrokerConfig::default().log;
-        for bytes in [1_000_000, 20_000_000_000_000, 60_000_000_000_000] {
+        for bytes in [1_000_000, 20_000_000_000_000, 30_000_000_000_000] {
             let rate =
                 rate(bytes, log.verify_interval).min(log.verify_io_max_bytes_per_second as f64);
             assert!(bytes as f64 / rate < log.verify_interval.as_secs_f64(), "{bytes} bytes");
         }
+    }
+
+    #[test]
+    fn the_default_settings_leave_most_of_a_cloud_volume_to_clients() {
+        let log = BrokerConfig::default().log;
+        assert!(rate(1_000_000_000_000, log.verify_interval) < 2_500_000.0);
+        assert!(log.verify_io_max_bytes_per_second < 125_000_000 / 2);
     }
 }
