@@ -26,7 +26,7 @@ pub struct Metrics {
     /// The metrics of each topic. A partition gets its topic's handle once from [`Metrics::of_topic`], and keeps it.
     pub topics: Registry<TopicMetrics>,
     changed_topics: ChangedTopics,
-    /// `None` if the last page has listed all topics.
+    /// `None` until a page has omitted a topic.
     other_topics: Mutex<Option<OtherTopics>>,
     /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
     pub listeners: Registry<ListenerMetrics>,
@@ -141,8 +141,8 @@ impl Metrics {
         // The JMX exporter also reports the sum over all topics, without the label.
         page.aliases_only(|page| sum.write(&[], page));
         page.sample(&OMITTED, &["topic"], (all.len() - listed.len()) as f64);
-        if all_fit {
-            *other_topics = None;
+        // Sums that began again would look like a reset or a burst.
+        if all_fit && other_topics.is_none() {
             return;
         }
         let rows = TopicMetrics::ROWS;
@@ -173,17 +173,18 @@ mod tests {
     #[test]
     fn the_sum_of_other_topics_neither_falls_nor_jumps_when_the_list_changes() {
         let metrics = Metrics::default();
-        let others = |chosen: &str| {
+        let others = |(topics_max, chosen): (usize, &str)| {
             metrics.of_topic("a").records_in.add(100);
             metrics.of_topic("b").records_in.add(1);
-            let page = metrics.page(&[], &limits(1, &[chosen]), |_| ());
+            let page = metrics.page(&[], &limits(topics_max, &[chosen]), |_| ());
             let found = lines(&page, "sapwood_topic_records_in_total{topic=\"(others)\"}");
             found.concat().rsplit(' ').next().and_then(|value| value.parse::<u64>().ok())
         };
         assert_eq!(
-            ["a", "a", "b", "b", "a", "a"].map(others),
+            ["a", "a", "b", "b", "a", "a"].map(|chosen| others((1, chosen))),
             [1, 2, 103, 203, 304, 305].map(Some)
         );
+        assert_eq!([(2, "a"), (2, "a"), (1, "a")].map(others), [306, 306, 307].map(Some));
     }
 
     #[test]
