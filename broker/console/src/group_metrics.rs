@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use engine::group::GroupState;
 use engine::group::consumer::ConsumerGroupState;
-use protocol::extension::Backlog;
+use protocol::extension::{Backlog, Pace};
 use server::coordinators::positions::{Group, Position};
 use server::telemetry::foreign::*;
 use server::telemetry::rows::*;
@@ -25,8 +25,7 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     totals(groups, page);
     let mut ranked = Vec::from_iter(groups);
     ranked.sort_by_cached_key(|group| {
-        let is_troubled = group.backlogs.iter().any(Backlog::is_troubled);
-        Reverse((group.members > 0, is_troubled, group.lag()))
+        Reverse((urgency(group.members, &group.backlogs), group.lag()))
     });
     let (mut topics_left, mut offsets_left) = (listed_max, listed_max);
     let (mut omitted, mut omitted_offsets) = (Vec::new(), 0);
@@ -52,6 +51,16 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
         page.sample(&GROUP_LAG, &[OTHERS; 3], lag as f64);
         page.sample(&GROUP_LAG_SUM, &[OTHERS; 2], lag as f64);
     }
+}
+
+/// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need its series, although it has no
+/// members. Experiments with a problem may be many, so they come after the groups at work.
+fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
+    [
+        backlogs.iter().any(|it| it.is_troubled() && (members > 0 || !it.is_brief)),
+        members > 0 || backlogs.iter().any(|it| it.pace() == Pace::Reading),
+        backlogs.iter().any(Backlog::is_troubled),
+    ]
 }
 
 /// Takes `needed` from `left`, if that is enough.
@@ -133,5 +142,21 @@ fn times(group: &Group, page: &mut Page) {
             }
         }
         page.sample(&GROUP_DELETED_UNREAD, &labels, backlog.deleted_unread as f64);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn healthy_groups_do_not_displace_one_that_has_stopped() {
+        let reading = Backlog { age_ms: Some(1_000), ..Backlog::default() };
+        let stopped = Backlog { stalled_ms: 600_000, ..reading.clone() };
+        let experiment = Backlog { is_brief: true, ..stopped.clone() };
+        let abandoned = Backlog { idle_ms: i64::MAX, ..stopped.clone() };
+        let ranks = [abandoned, experiment, reading, stopped].map(|it| urgency(0, &[it]));
+        assert!(ranks.is_sorted_by(|lower, higher| lower < higher), "{ranks:?}");
+        assert_eq!(urgency(3, &[]), ranks[2]);
     }
 }
