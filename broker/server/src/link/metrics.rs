@@ -1,15 +1,16 @@
 //! The metrics of links. A broker without links reports none of them.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use protocol::link::{LinkDescription, LinkState};
 
 use super::describe;
 use crate::Broker;
-use crate::telemetry::Page;
 use crate::telemetry::rows::{
     LINK_COPY_BACK_LAG, LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS,
 };
+use crate::telemetry::{MetricRow, OTHERS, Page};
 
 /// Adds the metrics of all links.
 pub fn observe(broker: &Broker, page: &mut Page) {
@@ -18,7 +19,7 @@ pub fn observe(broker: &Broker, page: &mut Page) {
             source.metrics.report(&link.spec.name, page);
         }
         states(&link, page);
-        lags(&link, page);
+        lags(&link, broker.config().telemetry.metrics_partitions_max, page);
     }
 }
 
@@ -39,20 +40,65 @@ fn states(link: &LinkDescription, page: &mut Page) {
     page.sample(&LINK_PROBLEMS, &[name], (link.problems.len() + paused) as f64);
 }
 
-fn lags(link: &LinkDescription, page: &mut Page) {
-    let name = link.spec.name.as_str();
+/// The lag of a partition, after its topic and its index.
+type Lag<'a> = (&'a str, i32, i64);
+
+fn lags(link: &LinkDescription, listed_max: usize, page: &mut Page) {
+    let (mut copies, mut copies_back) = (Vec::new(), Vec::new());
     for topic in &link.topics {
         for partition in &topic.partitions {
-            let (row, lag) = if topic.state.is_copy() {
-                (&LINK_LAG, partition.lag())
+            let (list, lag) = if topic.state.is_copy() {
+                (&mut copies, partition.lag())
             } else {
                 let end = partition.source_high_watermark;
                 let lag = end.map(|end| partition.high_watermark.saturating_sub(end).max(0));
-                (&LINK_COPY_BACK_LAG, lag)
+                (&mut copies_back, lag)
             };
-            if let Some(lag) = lag {
-                page.sample(row, &[name, &topic.name, &partition.index.to_string()], lag as f64);
-            }
+            list.extend(lag.map(|lag| (topic.name.as_str(), partition.index, lag)));
         }
+    }
+    let name = link.spec.name.as_str();
+    largest(&LINK_LAG, name, &mut copies, listed_max, page);
+    largest(&LINK_COPY_BACK_LAG, name, &mut copies_back, listed_max, page);
+}
+
+/// Adds the largest lags, and the sum of the others.
+fn largest(
+    row: &'static MetricRow,
+    link: &str,
+    lags: &mut [Lag<'_>],
+    listed_max: usize,
+    page: &mut Page,
+) {
+    lags.sort_by_key(|(.., lag)| Reverse(*lag));
+    let (listed, omitted) = lags.split_at(listed_max.min(lags.len()));
+    for &(topic, index, lag) in listed {
+        page.sample(row, &[link, topic, &index.to_string()], lag as f64);
+    }
+    if !omitted.is_empty() {
+        page.sample(
+            row,
+            &[link, OTHERS, OTHERS],
+            omitted.iter().map(|(.., lag)| *lag as f64).sum(),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::telemetry::rows::DROPPED_SERIES;
+
+    #[test]
+    fn beyond_the_limit_the_smaller_lags_are_summed() {
+        let mut page = Page::new(&[]);
+        largest(&LINK_LAG, "old", &mut [("a", 0, 1), ("a", 1, 9), ("b", 0, 2)], 1, &mut page);
+        let text = page.finish(&DROPPED_SERIES);
+        let lags = text.lines().filter_map(|line| line.strip_prefix("sapwood_link_lag_records"));
+        let expected = [
+            r#"{link="old",topic="a",partition="1"} 9"#,
+            r#"{link="old",topic="(others)",partition="(others)"} 3"#,
+        ];
+        assert_eq!(Vec::from_iter(lags), expected);
     }
 }
