@@ -213,7 +213,8 @@ mod tests {
         log_start_offset: 0,
         error_code: 0,
     };
-    const IDLE: Report = Report { state: STATE, has_news: false, is_wanted: false };
+    const IDLE: Report =
+        Report { fetch: u64::MAX, state: STATE, has_news: false, is_wanted: false };
 
     fn account(budget: usize) -> Account {
         Accounts::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
@@ -396,6 +397,25 @@ mod tests {
         session.lock().record_sent(&wanted(0, 0).0, earlier, IDLE);
         session.lock().record_sent(&wanted(1, 0).0, later, IDLE);
         assert_eq!(pass(&session, true).0, [wanted(0, 5)]);
+    }
+
+    /// The long fetch of a follower took the high watermark of a partition that a later fetch had added. The follower ignored it.
+    #[test]
+    fn the_response_to_an_earlier_fetch_does_not_count_for_a_new_partition() {
+        let sessions = Sessions::new(Random::seeded(1));
+        let (id, session) = create(&sessions, Instant::default());
+        let added =
+            sessions.open(Instant::default(), &ada(), opening(id, 1, vec![wanted(2, 0)], vec![]));
+        added.expect("the session is known");
+        let key = wanted(2, 0).0;
+        let is_sent = |fetch: u64, high_watermark: i64| {
+            let (read, id) = pass(&session, true);
+            let report = Report { fetch, state: SentState { high_watermark, ..STATE }, ..IDLE };
+            read.contains(&wanted(2, 0)) && session.lock().record_sent(&key, id, report)
+        };
+        assert!(is_sent(0, 2));
+        assert!(is_sent(1, 2), "the state is repeated");
+        assert!(!is_sent(1, 2));
     }
 
     /// A follower ignores the response to a fetch with an earlier leader epoch. Without a resend, its high watermark would stay stale.

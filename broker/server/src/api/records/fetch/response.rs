@@ -31,11 +31,17 @@ pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uui
 pub(super) struct Responder {
     version: i16,
     opened: Opened,
+    /// The number of the fetch in its session.
+    fetch: u64,
 }
 
 impl Responder {
     pub(super) fn new(version: i16, opened: Opened) -> Self {
-        Self { version, opened }
+        let fetch = match &opened {
+            Opened::Sessionless(_) | Opened::Created(..) => 0,
+            Opened::Continued(_, session) => session.lock().latest_fetch(),
+        };
+        Self { version, opened, fetch }
     }
 
     pub(super) fn session(&self) -> Option<&Arc<Mutex<Session>>> {
@@ -83,7 +89,7 @@ impl Responder {
                 session.record_sent(
                     &key,
                     pass,
-                    Report { state: sent_state(&data), has_news, is_wanted },
+                    Report { fetch: self.fetch, state: sent_state(&data), has_news, is_wanted },
                 )
             });
             if !must_send && incremental {

@@ -37,6 +37,8 @@ const TRACKING_BYTES: usize = 112;
 pub(crate) struct Session {
     /// The epoch that the next incremental fetch must have.
     next_epoch: i32,
+    /// The number of incremental fetches so far.
+    fetches: u64,
     partitions: IndexMap<Key, Entry>,
     due: BTreeSet<usize>,
     /// Has no slot that is due.
@@ -55,6 +57,8 @@ pub(crate) struct Session {
 struct Entry {
     wanted: PartitionRequest,
     sent: Option<SentState>,
+    /// The number of the fetch that has added it, or named its leader epoch. A follower ignores it in the responses to earlier ones.
+    since: u64,
     /// The number of the pass that has last read it, or 0 if it has become due since.
     read_in: u64,
     hosted: Weak<HostedPartition>,
@@ -74,6 +78,8 @@ pub(crate) struct SentState {
 /// The result of a read, as far as the session depends on it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Report {
+    /// The number of the fetch whose response gets the result.
+    pub(crate) fetch: u64,
     pub(crate) state: SentState,
     /// True if the result has records, a divergence or a redirect.
     pub(crate) has_news: bool,
@@ -108,11 +114,12 @@ impl Session {
         ready: Arc<ReadyList>,
         account: &Account,
     ) -> Option<Self> {
-        let entries = wanted.iter().map(|(key, wanted)| (key.clone(), Entry::new(*wanted)));
+        let entries = wanted.iter().map(|(key, wanted)| (key.clone(), Entry::new(*wanted, 0)));
         let partitions: IndexMap<Key, Entry> = entries.collect();
         let charge = account.try_keep(Holding::Sessions, bytes(&partitions))?;
         Some(Self {
             next_epoch: 1,
+            fetches: 0,
             due: (0..partitions.len()).collect(),
             partitions,
             backlog: BTreeSet::new(),
@@ -127,6 +134,11 @@ impl Session {
     /// Returns the number of its partitions.
     pub(crate) fn partitions(&self) -> usize {
         self.partitions.len()
+    }
+
+    /// Returns the number of its latest fetch.
+    pub(crate) fn latest_fetch(&self) -> u64 {
+        self.fetches
     }
 
     pub(crate) fn ready(&self) -> Arc<ReadyList> {
@@ -145,6 +157,7 @@ impl Session {
         }
         // The epoch wraps to 1, since 0 creates a session.
         self.next_epoch = request.epoch.checked_add(1).unwrap_or(1);
+        self.fetches += 1;
         let known = self.partitions.len();
         request.wanted.into_iter().for_each(|(key, wanted)| self.want(key, wanted));
         // A waiting fetch would miss the records of a slot that has no subscription yet.
@@ -158,12 +171,13 @@ impl Session {
     }
 
     fn want(&mut self, key: Key, wanted: PartitionRequest) {
+        let since = self.fetches;
         let place = self.partitions.entry(key);
         let slot = place.index();
-        let entry = place.or_insert_with(|| Entry::new(wanted));
+        let entry = place.or_insert_with(|| Entry::new(wanted, since));
         // Resend the state in a new leader epoch: a follower ignores responses to fetches from an earlier one.
         if entry.wanted.leader_epoch != wanted.leader_epoch {
-            entry.sent = None;
+            (entry.sent, entry.since) = (None, since);
         }
         entry.wanted = wanted;
         self.make_due(slot);
@@ -223,7 +237,11 @@ impl Session {
     /// Records the result of a pass that goes into a response. Returns whether an incremental response must include it.
     pub(crate) fn record_sent(&mut self, key: &Key, pass: PassId, report: Report) -> bool {
         let Some((slot, _, entry)) = self.partitions.get_full_mut(key) else { return true };
-        let Report { state, has_news, is_wanted } = report;
+        let Report { fetch, state, has_news, is_wanted } = report;
+        if fetch < entry.since {
+            self.make_due(slot);
+            return true;
+        }
         // Resend the log start offset to a follower that has missed it. Such a follower either asks for deleted records, and would do so
         // forever, or its log still starts earlier, which may hold up a DeleteRecords request.
         let PartitionRequest { start, from, .. } = entry.wanted;
@@ -261,8 +279,8 @@ impl Drop for Session {
 }
 
 impl Entry {
-    fn new(wanted: PartitionRequest) -> Self {
-        Self { wanted, sent: None, read_in: 0, hosted: Weak::new() }
+    fn new(wanted: PartitionRequest, since: u64) -> Self {
+        Self { wanted, sent: None, since, read_in: 0, hosted: Weak::new() }
     }
 }
 
