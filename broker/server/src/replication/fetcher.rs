@@ -53,11 +53,15 @@ pub(super) struct Fetcher {
     source: Arc<Source>,
     /// The id of its latest session, or 0.
     session_id: i32,
+    /// The number of sessions that it has opened.
+    sessions: usize,
+    /// True if the leader has refused or ended a session, and has not answered a long fetch since.
+    lacks_session: bool,
 }
 
 impl Fetcher {
     pub(super) fn new(broker: Arc<Broker>, source: Arc<Source>) -> Self {
-        Self { broker, source, session_id: 0 }
+        Self { broker, source, session_id: 0, sessions: 0, lacks_session: false }
     }
 
     pub(super) async fn run(mut self) {
@@ -75,6 +79,12 @@ impl Fetcher {
             let leader = self.source.leader;
             match self.run_session(&mut is_logged, &mut backoff).await {
                 Ok(()) => debug!(%leader, "stopped fetching from a leader"),
+                // The leader is alive, and the first fetch of each session still copies records.
+                Err(PeerError::Refused(ErrorCode::FetchSessionIdNotFound)) => {
+                    if !std::mem::replace(&mut self.lacks_session, true) {
+                        warn!(%leader, "a leader has no room for a fetch session; replication is slow until it has");
+                    }
+                }
                 Err(error) if is_logged => {
                     debug!(%leader, %error, "still cannot fetch from a leader")
                 }
@@ -105,7 +115,8 @@ impl Fetcher {
     ) -> Result<(), PeerError> {
         let connection = self.broker.peers.connect(self.source.leader, "fetcher").await?;
         let mut session = Session::new(connection, self.session_id);
-        let first = session.open(&self.broker, &self.source).await?;
+        let first = session.open(&self.broker, &self.source, self.sessions).await?;
+        self.sessions += 1;
         if session.is_empty() {
             // A leader creates no session for a fetch without partitions.
             return Ok(());
@@ -123,6 +134,7 @@ impl Fetcher {
                 (number, kind, response) = session.next_response() => {
                     self.handle_response(&mut session, number, response?).await?;
                     if kind == FetchKind::Long {
+                        self.lacks_session = false;
                         self.rest_if_empty(&mut session).await;
                         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
                     }

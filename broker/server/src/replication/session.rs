@@ -154,14 +154,16 @@ impl Session {
     }
 
     /// Sends the first fetch, and returns its response. The partitions that do not fit into it follow with the next one.
+    /// `turn` is the number of the fetcher's earlier sessions.
     pub(super) async fn open(
         &mut self,
         broker: &Broker,
         source: &Source,
+        turn: usize,
     ) -> Result<FetchResponse, PeerError> {
         source.note_all();
         let mut changes = self.take_changes(broker, source);
-        for (key, _) in changes.split_off(changes.len().min(PARTITIONS_MAX)) {
+        for (key, _) in split_off_rest(&mut changes, turn) {
             source.note(key);
         }
         let response = self.send(broker, FetchKind::First, &changes).await?;
@@ -281,6 +283,18 @@ impl Session {
     }
 }
 
+/// Keeps the changes for a first fetch, and returns the others. They take turns: a leader that keeps no session serves only first fetches.
+fn split_off_rest(changes: &mut Vec<Change>, turn: usize) -> Vec<Change> {
+    if changes.len() <= PARTITIONS_MAX {
+        return Vec::new();
+    }
+    let first = turn.wrapping_mul(PARTITIONS_MAX) % changes.len();
+    changes.rotate_left(first);
+    let rest = changes.split_off(PARTITIONS_MAX);
+    changes.sort_unstable_by_key(|(key, _)| *key);
+    rest
+}
+
 /// Divides changes among fetches. A long fetch comes last, because the leader must know every offset before it reads records. A short one
 /// without changes is left out.
 fn fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
@@ -327,6 +341,19 @@ mod tests {
         assert_eq!(sizes(Long, 50_000), [(Short, 20_000), (Short, 20_000), (Long, 10_000)]);
         assert_eq!(sizes(Short, 20_001), [(Short, 20_000), (Short, 1)]);
         assert!(sizes(Short, 0).is_empty());
+    }
+
+    #[test]
+    fn successive_first_fetches_name_every_partition() {
+        let change = |index: i32| -> Change { ((TopicId::ZERO, PartitionIndex(index)), None) };
+        let mut named = BTreeSet::new();
+        for turn in 0..3 {
+            let mut changes: Vec<Change> = (0..50_000).map(change).collect();
+            let rest = split_off_rest(&mut changes, turn);
+            assert_eq!((changes.len(), rest.len()), (20_000, 30_000));
+            named.extend(changes.into_iter().map(|(key, _)| key));
+        }
+        assert_eq!(named.len(), 50_000);
     }
 
     #[test]
