@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use parking_lot::Mutex;
-use platform::watch;
+use platform::{SharedMutex, watch};
 use protocol::ids::NodeId;
 use tokio::sync::Notify;
 
@@ -17,7 +17,7 @@ use super::hosted::{HostedPartition, Key};
 
 #[derive(Debug, Default)]
 pub(crate) struct Following {
-    placement: Mutex<Placement>,
+    placement: SharedMutex<Placement>,
     /// All sources, in the order of their creation. None is ever removed.
     sources: watch::Sender<Vec<Arc<Source>>>,
 }

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Weak};
 use std::task::{Wake, Waker};
 
-use parking_lot::Mutex;
+use platform::SharedMutex;
 use tokio::sync::Notify;
 
 use crate::logs::hosted::HostedPartition;
@@ -12,7 +12,7 @@ use crate::logs::hosted::HostedPartition;
 /// A partition may be in the list more than once.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates {
-    noted: Mutex<Vec<Arc<HostedPartition>>>,
+    noted: SharedMutex<Vec<Arc<HostedPartition>>>,
     notify: Notify,
 }
 

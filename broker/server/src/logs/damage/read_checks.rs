@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use indexmap::IndexMap;
-use parking_lot::Mutex;
+use platform::SharedMutex;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::sync::Notify;
@@ -43,7 +43,7 @@ pub(crate) struct ReadChecks {
     second: AtomicU64,
     /// The bytes that were verified in that second.
     spent: AtomicUsize,
-    suspicions: Mutex<IndexMap<Key, Suspicion>>,
+    suspicions: SharedMutex<IndexMap<Key, Suspicion>>,
     raised: Notify,
 }
 

@@ -12,7 +12,9 @@ use protocol::ids::Offset;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::messages::{CreateTopicsRequest, FetchRequest, ProduceRequest, TopicName};
+use protocol::messages::{
+    CreateTopicsRequest, FetchRequest, FetchResponse, ProduceRequest, TopicName,
+};
 use protocol::{StrBytes, header};
 use tempfile::TempDir;
 use tokio::io::{AsyncWriteExt, DuplexStream};
@@ -90,10 +92,21 @@ impl Client {
 
     /// Reads the first records, and returns whether there are any.
     async fn fetch(&mut self) -> bool {
-        let partitions = vec![FetchPartition::default().with_partition_max_bytes(1_000)];
-        let wanted = FetchTopic::default().with_topic(topic()).with_partitions(partitions);
-        let response = self.call(12, &FetchRequest::default().with_topics(vec![wanted])).await;
-        response.responses[0].partitions[0].records.as_ref().is_some_and(|it| !it.is_empty())
+        has_records(&self.call(12, &fetch_from(0)).await)
+    }
+
+    /// Opens a fetch session at this offset, and returns its next request, which names no partition.
+    async fn open_session(&mut self, offset: i64) -> FetchRequest {
+        let id = self.call(12, &fetch_from(offset).with_session_epoch(0)).await.session_id;
+        assert_ne!(id, 0, "the broker keeps a session");
+        FetchRequest::default().with_session_id(id).with_session_epoch(1)
+    }
+
+    async fn continue_session(&mut self, next: &mut FetchRequest) -> FetchResponse {
+        let response = self.call(12, &*next).await;
+        assert_eq!(response.error_code, 0);
+        next.session_epoch += 1;
+        response
     }
 
     async fn create_topic(&mut self) {
@@ -113,6 +126,17 @@ impl Client {
 
 fn topic() -> TopicName {
     TopicName(StrBytes::from_static_str("orders"))
+}
+
+fn fetch_from(offset: i64) -> FetchRequest {
+    let partition = FetchPartition::default().with_fetch_offset(offset);
+    let partitions = vec![partition.with_partition_max_bytes(1_000)];
+    let wanted = FetchTopic::default().with_topic(topic()).with_partitions(partitions);
+    FetchRequest::default().with_topics(vec![wanted])
+}
+
+fn has_records(response: &FetchResponse) -> bool {
+    response.responses[0].partitions[0].records.as_ref().is_some_and(|it| !it.is_empty())
 }
 
 /// Repeats a request. Returns the number of locks taken, and how many of them the passing of time may explain.
@@ -141,6 +165,17 @@ async fn a_produce_or_fetch_takes_no_shared_lock_except_to_queue_its_sync() {
 
         let (taken, _) = count(async || client.fetch().await).await;
         assert_eq!(taken, 0, "fetches took locks");
+
+        let mut next = client.open_session(0).await;
+        let (taken, _) =
+            count(async || has_records(&client.continue_session(&mut next).await)).await;
+        assert_eq!(taken, 0, "fetches in a session took locks");
+
+        let end = client.call(12, &fetch_from(0)).await.responses[0].partitions[0].high_watermark;
+        let mut next = client.open_session(end).await.with_min_bytes(1).with_max_wait_ms(1);
+        let (taken, _) =
+            count(async || client.continue_session(&mut next).await.responses.is_empty()).await;
+        assert_eq!(taken, 0, "fetches that waited in a session took locks");
     };
     tokio::select! {
         biased;
