@@ -123,7 +123,10 @@ impl Ticket {
 mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
 
+    use engine::machine::Instant;
+    use engine::partition::{Leadership, PartitionRequest};
     use protocol::ErrorCode;
+    use protocol::ids::{LeaderEpoch, NodeId, Offset};
     use tempfile::TempDir;
 
     use super::*;
@@ -176,6 +179,34 @@ mod tests {
             assert!(hosted.try_lock().is_none());
         });
         assert_eq!(stuck, (vec![7], 1));
+    }
+
+    /// A partition that changes its fetcher is in two sessions for a moment. The new one must repeat what the old one overwrites.
+    #[test]
+    fn a_report_from_another_session_of_a_follower_makes_the_partition_due() {
+        let dir = TempDir::new().expect("a directory");
+        let (hosted, list, now) = (hosted(&dir), ReadyList::new(1), Instant::default());
+        let lock = || hosted.lock().expect("the lock is free");
+        let alone = Leadership::alone(NodeId(1), LeaderEpoch(1));
+        lock().become_leader(Leadership { assigned: vec![NodeId(1), NodeId(2)], ..alone }, now);
+        let report = |offset: i64| {
+            let wanted = PartitionRequest {
+                from: Offset(offset),
+                bytes_max: 1,
+                leader_epoch: LeaderEpoch(1),
+                last_fetched_epoch: LeaderEpoch::NONE,
+                synced: Offset(offset),
+                start: None,
+                start_on_disk: None,
+            };
+            lock().update_follower(NodeId(2), 0, &wanted, now).expect("it is a replica");
+        };
+        report(1);
+        hosted.subscribers.add(&lock(), (&list, 7), &[Interest::Appended, Interest::Any]);
+        report(1);
+        assert!(list.take().slots.is_empty());
+        report(0);
+        assert_eq!(list.take().slots, [7]);
     }
 
     #[test]
