@@ -381,10 +381,18 @@ pub(crate) mod tests {
 
     /// Returns an empty partition without other replicas.
     pub(crate) fn hosted(dir: &TempDir) -> Arc<HostedPartition> {
-        let topic = TopicName::new("brief").expect("a legal name");
-        let id = TopicPartition { topic, partition: PartitionIndex(0) };
+        hosted_as(dir, "brief", (TopicId::ZERO, PartitionIndex(0)))
+    }
+
+    /// Like [`hosted`], for any partition.
+    pub(crate) fn hosted_as(
+        dir: &TempDir,
+        name: &str,
+        (topic_id, partition): Key,
+    ) -> Arc<HostedPartition> {
+        let id = TopicPartition { topic: TopicName::new(name).expect("a legal name"), partition };
         let opening = Opening {
-            topic_id: Some(TopicId::ZERO),
+            topic_id: Some(topic_id),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
             log_start_offset: Offset::ZERO,
@@ -395,7 +403,7 @@ pub(crate) mod tests {
         std::fs::create_dir(&folder).expect("a directory");
         let opened = Log::open(&files, &folder, LogConfig::default(), opening);
         let (log, _) = opened.expect("an empty log");
-        let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);
+        let mut partition = Partition::new(id.clone(), topic_id, log);
         partition.become_leader(
             engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
             engine::machine::Instant::default(),

@@ -117,7 +117,8 @@ impl Registry {
         partitions
     }
 
-    /// Adds partitions that are now open, all at once. `own` returns the configuration of a topic that has overrides.
+    /// Adds partitions that are now open, all at once. `own` returns the configuration of a new topic that has overrides.
+    /// A known topic keeps its configuration until [`Self::configure`], whose caller must see what changes.
     pub(crate) fn add(
         &self,
         opened: &[Arc<HostedPartition>],
@@ -170,10 +171,9 @@ impl Topics {
         let mut changed: IndexMap<TopicId, HostedTopic> = IndexMap::new();
         for hosted in opened {
             let topic = changed.entry(hosted.topic_id).or_insert_with(|| {
-                let config = config(&hosted.id.topic);
                 match self.by_id.get(&hosted.topic_id) {
-                    Some(known) => HostedTopic { config, ..HostedTopic::clone(known) },
-                    None => HostedTopic::of(hosted, config),
+                    Some(known) => HostedTopic::clone(known),
+                    None => HostedTopic::of(hosted, config(&hosted.id.topic)),
                 }
             });
             topic.put(hosted);
@@ -209,7 +209,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::logs::hosted::tests::hosted;
+    use crate::logs::hosted::tests::{hosted, hosted_as};
 
     #[test]
     fn new_defaults_reach_a_topic_without_overrides_without_a_new_snapshot() {
@@ -231,5 +231,17 @@ mod tests {
         assert_eq!(retention(), Some(2));
         registry.configure(&topic(), None);
         assert_eq!(retention(), Some(3));
+    }
+
+    #[test]
+    fn a_new_partition_does_not_change_the_configuration_of_its_topic() {
+        let dir = TempDir::new().expect("a directory");
+        let registry = Registry::new(TopicConfig::default());
+        registry.add(&[hosted(&dir)], |_| None);
+        let own = Arc::new(TopicConfig { retention_ms: 1, ..TopicConfig::default() });
+        let second = hosted_as(&dir, "brief", (TopicId::ZERO, PartitionIndex(1)));
+        registry.add(&[second], |_| Some(Arc::clone(&own)));
+        let retention = registry.topics().by_name("brief").map(|it| it.config().retention_ms);
+        assert_eq!(retention, Some(TopicConfig::default().retention_ms));
     }
 }
