@@ -195,7 +195,10 @@ impl Reconciler {
         let ids: BTreeSet<_> = unopened().map(|hosted| hosted.log_dir()).collect();
         let _guards: Vec<_> = ids.into_iter().map(|id| dirs[id].lock_checkpoints()).collect();
         if !hosted.is_empty() {
-            registry.add(hosted, |name| {
+            let is_current = |hosted: &HostedPartition| {
+                image.topic(&hosted.id.topic).is_some_and(|topic| topic.id == hosted.topic_id)
+            };
+            registry.add(hosted, is_current, |name| {
                 let values = image.configs().of_topic(name);
                 values.map(|_| self.broker.partitions.resolve_topic(image, name))
             });

@@ -119,12 +119,24 @@ impl Registry {
 
     /// Adds partitions that are now open, all at once. `own` returns the configuration of a new topic that has overrides.
     /// A known topic keeps its configuration until [`Self::configure`], whose caller must see what changes.
+    ///
+    /// `is_current` returns whether the metadata has the partition's topic under its name. If not, it never displaces one that is.
     pub(crate) fn add(
         &self,
         opened: &[Arc<HostedPartition>],
+        is_current: impl Fn(&HostedPartition) -> bool,
         own: impl Fn(&TopicName) -> Option<Arc<TopicConfig>>,
     ) {
-        self.change(|topics| topics.add(opened, |name| self.cell(own(name))));
+        let (current, outdated): (Vec<_>, Vec<_>) = opened.iter().partition(|it| is_current(it));
+        let config = |name: &TopicName| self.cell(own(name));
+        self.change(|topics| {
+            for topic in topics.extended(&current, config) {
+                topics.put(topic);
+            }
+            for topic in topics.extended(&outdated, config) {
+                topics.put_yielding(topic);
+            }
+        });
     }
 
     /// Changes the configuration of a topic in the current snapshot. With `None`, the topic follows the defaults.
@@ -166,7 +178,12 @@ impl Registry {
 }
 
 impl Topics {
-    fn add(&mut self, opened: &[Arc<HostedPartition>], config: impl Fn(&TopicName) -> ConfigCell) {
+    /// Returns the topics of these partitions, including them.
+    fn extended(
+        &self,
+        opened: &[&Arc<HostedPartition>],
+        config: impl Fn(&TopicName) -> ConfigCell,
+    ) -> Vec<Arc<HostedTopic>> {
         // Each topic is copied once, however many partitions are added to it.
         let mut changed: IndexMap<TopicId, HostedTopic> = IndexMap::new();
         for hosted in opened {
@@ -178,23 +195,28 @@ impl Topics {
             });
             topic.put(hosted);
         }
-        changed.into_values().for_each(|topic| self.put(Arc::new(topic)));
+        changed.into_values().map(Arc::new).collect()
     }
 
     fn remove(&mut self, id: &TopicPartition, topic_id: TopicId) {
         let Some(known) = self.by_id.remove(&topic_id) else { return };
         // A new topic with the same name has another id, and stays.
-        if self.by_name.get(&id.topic).is_some_and(|topic| topic.id == topic_id) {
-            self.by_name.remove(&id.topic);
+        if self.by_name.get(&known.name).is_some_and(|topic| topic.id == topic_id) {
+            self.by_name.remove(&known.name);
         }
         let mut rest = Arc::unwrap_or_clone(known);
         rest.partitions[id.partition.get().unsigned_abs() as usize] = None;
         if rest.partitions.iter().rev().any(Option::is_some) {
-            let rest = Arc::new(rest);
-            if self.by_name.get(&id.topic).is_none() {
-                self.by_name.insert(id.topic.clone(), Arc::clone(&rest));
-            }
-            self.by_id.insert(topic_id, rest);
+            self.put_yielding(Arc::new(rest));
+        }
+    }
+
+    /// Like [`Self::put`], but leaves the name to another topic that has it.
+    fn put_yielding(&mut self, topic: Arc<HostedTopic>) {
+        if self.by_name.get(&topic.name).is_none_or(|holder| holder.id == topic.id) {
+            self.put(topic);
+        } else {
+            self.by_id.insert(topic.id, topic);
         }
     }
 
@@ -215,7 +237,7 @@ mod tests {
     fn new_defaults_reach_a_topic_without_overrides_without_a_new_snapshot() {
         let dir = TempDir::new().expect("a directory");
         let registry = Registry::new(TopicConfig::default());
-        registry.add(&[hosted(&dir)], |_| None);
+        registry.add(&[hosted(&dir)], |_| true, |_| None);
         let keeping =
             |retention_ms| Arc::new(TopicConfig { retention_ms, ..TopicConfig::default() });
         let retention = || registry.topics().by_name("brief").map(|it| it.config().retention_ms);
@@ -234,13 +256,40 @@ mod tests {
     }
 
     #[test]
+    fn a_late_log_of_a_deleted_or_renamed_topic_does_not_disturb_its_successor() {
+        let [old, new] = [1, 2].map(|number| TopicId(uuid::Uuid::from_u128(number)));
+        for (name, topic_id) in [("live", old), ("former", new)] {
+            for is_one_batch in [false, true] {
+                let dir = TempDir::new().expect("a directory");
+                let registry = Registry::new(TopicConfig::default());
+                let live = hosted_as(&dir, "live", (new, PartitionIndex(0)));
+                let late = [hosted_as(&dir, name, (topic_id, PartitionIndex(1)))];
+                let add = |opened: &[Arc<HostedPartition>]| {
+                    registry.add(opened, |it| it.id == live.id, |_| None)
+                };
+                if is_one_batch {
+                    add(&[Arc::clone(&late[0]), Arc::clone(&live)]);
+                } else {
+                    add(std::slice::from_ref(&live));
+                    add(&late);
+                }
+                let holder = |name: &str| registry.topics().by_name(name).map(|it| it.id);
+                assert_eq!(holder("live"), Some(new));
+                registry.remove(&late);
+                assert_eq!([holder("live"), holder("former")], [Some(new), None]);
+                assert_eq!(registry.partitions().len(), 1);
+            }
+        }
+    }
+
+    #[test]
     fn a_new_partition_does_not_change_the_configuration_of_its_topic() {
         let dir = TempDir::new().expect("a directory");
         let registry = Registry::new(TopicConfig::default());
-        registry.add(&[hosted(&dir)], |_| None);
+        registry.add(&[hosted(&dir)], |_| true, |_| None);
         let own = Arc::new(TopicConfig { retention_ms: 1, ..TopicConfig::default() });
         let second = hosted_as(&dir, "brief", (TopicId::ZERO, PartitionIndex(1)));
-        registry.add(&[second], |_| Some(Arc::clone(&own)));
+        registry.add(&[second], |_| true, |_| Some(Arc::clone(&own)));
         let retention = registry.topics().by_name("brief").map(|it| it.config().retention_ms);
         assert_eq!(retention, Some(TopicConfig::default().retention_ms));
     }
