@@ -4,7 +4,7 @@
 //! disk [run in the background](super::folders). A failure is logged and retried by a later pass. Partitions on a hung disk are left
 //! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
 
-use std::collections::HashSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,8 +36,8 @@ pub(super) struct Reconciler {
     pub(super) local: Local,
     /// The image that `local` reflects, apart from actions that have failed or wait.
     image: Arc<Image>,
-    /// The failures of the last pass. Each is logged once, however often it is retried.
-    failures: HashSet<String>,
+    /// The failures of the last pass, with the topics to plan again. Each is logged once, however often it is retried.
+    failures: BTreeMap<String, Option<TopicName>>,
     pub(super) folders: Folders,
     pub(super) restoration: Restoration,
     /// The earliest time at which to retry the logs that could not be opened.
@@ -62,7 +62,7 @@ impl Reconciler {
             broker,
             local: Local::default(),
             image: Arc::default(),
-            failures: HashSet::new(),
+            failures: BTreeMap::new(),
             folders: Folders::default(),
             restoration: Restoration::default(),
             open_again_at: Instant::default(),
@@ -149,10 +149,11 @@ impl Reconciler {
     }
 
     fn plan(&mut self, image: &Image, mut diff: Diff, cause: Cause) -> Vec<Action> {
-        let is_review = matches!(cause, Cause::Review) || !self.failures.is_empty();
+        let is_review = matches!(cause, Cause::Review);
         let resized = self.resized(image, &diff);
         let trusted = std::mem::take(&mut *self.broker.partitions.events.trusted.lock());
-        diff.topics.extend(trusted.iter().map(|id| revisit(&id.topic, id.partition)));
+        diff.topics.extend(trusted.iter().map(|id| revisit(&id.topic)));
+        diff.topics.extend(self.failures.values().flatten().map(revisit));
         match cause {
             Cause::Review => self.retry_tasks(),
             Cause::Progress(finished) => {
@@ -163,7 +164,7 @@ impl Reconciler {
                         _ => None,
                     };
                     let names = renamed.map(|topic| &topic.name).into_iter().chain([&id.topic]);
-                    diff.topics.extend(names.map(|name| revisit(name, id.partition)));
+                    diff.topics.extend(names.map(revisit));
                 }
                 self.finish_tasks(image, finished);
             }
@@ -204,10 +205,14 @@ impl Reconciler {
             }
             if let Err(why) = self.perform_one(image, &action) {
                 let failure = format!("{action:?}: {why}");
-                if !logged.contains(&failure) {
+                if !logged.contains_key(&failure) {
                     error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
                 }
-                self.failures.insert(failure);
+                let topic = match &action {
+                    Action::Configure { topic, .. } => Some(topic.clone()),
+                    _ => action.partition().map(|id| id.topic),
+                };
+                self.failures.insert(failure, topic);
             }
         }
         self.broker.partitions.registry.remove(&std::mem::take(&mut self.folders.retired));
@@ -354,9 +359,9 @@ impl Reconciler {
     }
 }
 
-/// Returns a change that makes the plan look at a partition again.
-fn revisit(topic: &TopicName, partition: PartitionIndex) -> TopicDiff {
-    TopicDiff::Changed { name: topic.clone(), id: TopicId::ZERO, partitions: vec![partition] }
+/// Returns a change that makes the plan look at a topic again.
+fn revisit(topic: &TopicName) -> TopicDiff {
+    TopicDiff::Changed { name: topic.clone(), id: TopicId::ZERO, partitions: Vec::new() }
 }
 
 /// Locks a partition, unless its disk hangs.
