@@ -28,6 +28,7 @@ mod marker_cursor;
 mod partitioner;
 mod producer;
 mod requests;
+mod small_map;
 mod string_id;
 mod timers;
 
@@ -41,6 +42,7 @@ pub use marker_cursor::MarkerCursor;
 pub use partitioner::partition_for;
 pub use producer::{BatchKind, Producer};
 pub(crate) use requests::requests;
+pub use small_map::SmallMap;
 pub(crate) use string_id::string_id;
 pub(crate) use timers::Timers;
 

@@ -10,12 +10,11 @@
 //! A replica that has lost its disk returns under the same id, and the progress that its previous process reported no
 //! longer holds. So progress and proposals carry the broker epoch of the process (KIP-903).
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use protocol::ids::{NodeId, Offset};
 
-use crate::machine::Instant;
+use crate::machine::{Instant, SmallMap};
 
 /// The progress of a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -55,7 +54,7 @@ pub struct Replicas {
     partition_epoch: i32,
     /// The ISR that the leader has proposed, while the response is outstanding.
     proposed: Option<Vec<NodeId>>,
-    followers: BTreeMap<NodeId, Follower>,
+    followers: SmallMap<NodeId, Follower>,
     /// The number of times that a follower has reported something new.
     reports: u64,
     /// True from a successful [`Self::rest`] until the next [`Self::proposal`].
@@ -94,7 +93,7 @@ impl Replicas {
             in_sync,
             partition_epoch,
             proposed: None,
-            followers: BTreeMap::new(),
+            followers: SmallMap::default(),
             reports: 0,
             is_resting: false,
         };
@@ -105,7 +104,7 @@ impl Replicas {
     /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to catch up.
     fn watch_assigned(&mut self, now: Instant) {
         let Self { me, assigned, followers, .. } = self;
-        followers.retain(|id, _| assigned.contains(id));
+        followers.retain(|id| assigned.contains(id));
         for id in assigned.iter().filter(|id| *id != me) {
             let unknown = Follower {
                 broker_epoch: None,
@@ -114,7 +113,7 @@ impl Replicas {
                 caught_up: now,
                 mark: None,
             };
-            followers.entry(*id).or_insert(unknown);
+            followers.insert_if_absent(*id, unknown);
         }
     }
 
@@ -257,7 +256,7 @@ impl Replicas {
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
         let has_rested = std::mem::take(&mut self.is_resting);
-        for (id, follower) in &mut self.followers {
+        for (id, follower) in self.followers.iter_mut() {
             if follower.has_synced_up_to(position.end) || (has_rested && self.in_sync.contains(id))
             {
                 follower.caught_up = now;
@@ -322,7 +321,9 @@ impl Replicas {
         }
         // A replica that has left rejoins only after another fetch: it may have left because its disk rejects writes.
         for left in self.in_sync.iter().filter(|id| !in_sync.contains(id)) {
-            self.followers.entry(*left).and_modify(|follower| follower.broker_epoch = None);
+            if let Some(follower) = self.followers.get_mut(left) {
+                follower.broker_epoch = None;
+            }
         }
         (self.assigned, self.in_sync) = (assigned, in_sync);
         (self.partition_epoch, self.proposed) = (partition_epoch, None);

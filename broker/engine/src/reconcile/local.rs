@@ -6,6 +6,7 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::CoordinatorKind;
+use crate::machine::SmallMap;
 use crate::metadata::ConfigValues;
 
 /// The current state of this broker. Every action is recorded here when it is done.
@@ -27,7 +28,7 @@ pub struct LocalTopic {
     /// The configuration of the topic that is in effect.
     pub config: Arc<ConfigValues>,
     /// The partitions.
-    pub partitions: BTreeMap<PartitionIndex, LocalPartition>,
+    pub partitions: SmallMap<PartitionIndex, LocalPartition>,
 }
 
 /// A partition on this broker's disks.

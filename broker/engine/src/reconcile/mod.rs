@@ -95,7 +95,7 @@ impl Planner<'_> {
     }
 
     fn plan_gone(&self, name: &TopicName, local: Option<&LocalTopic>, actions: &mut Vec<Action>) {
-        for (index, partition) in local.iter().flat_map(|local| &local.partitions) {
+        for (index, partition) in local.iter().flat_map(|local| local.partitions.iter()) {
             actions.push(remove(name, *index, partition));
         }
     }
@@ -108,7 +108,7 @@ impl Planner<'_> {
                 self.plan_partition(topic, index, partition, held(index), actions);
             }
         }
-        for (index, partition) in local.iter().flat_map(|local| &local.partitions) {
+        for (index, partition) in local.iter().flat_map(|local| local.partitions.iter()) {
             let wanted =
                 topic.partition(*index).is_some_and(|each| each.replicas.contains(&self.me));
             if !wanted || partition.topic_id != topic.id {
@@ -127,8 +127,9 @@ impl Planner<'_> {
     ) {
         let is_ours = topic.partitions.iter().any(|each| each.replicas.contains(&self.me));
         // If the topic was recreated, the old topic's configuration is removed with its partitions.
-        let same =
-            |local: &&LocalTopic| local.partitions.values().all(|each| each.topic_id == topic.id);
+        let same = |local: &&LocalTopic| {
+            local.partitions.iter().all(|(_, each)| each.topic_id == topic.id)
+        };
         let has = local.filter(same).map_or_else(Arc::default, |local| local.config.clone());
         if is_ours && has != config {
             actions.push(Action::Configure { topic: topic.name.clone(), values: config });

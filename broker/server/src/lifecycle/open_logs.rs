@@ -97,7 +97,7 @@ impl Reconciler {
             let origin = if is_wanted { Origin::Assigned } else { Origin::Found };
             let topic = self.local_topic(image, &partition.topic);
             let local = LocalPartition { topic_id, role, origin };
-            topic.partitions.entry(partition.partition).or_insert(local);
+            topic.partitions.insert_if_absent(partition.partition, local);
             let Some(log) = log else { continue };
             let successor = image.topics().by_id(topic_id).filter(|_| !is_wanted).map(|topic| {
                 TopicPartition { topic: topic.name.clone(), partition: partition.partition }

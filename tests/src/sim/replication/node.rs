@@ -7,7 +7,7 @@ use std::task::Waker;
 use engine::machine::Instant;
 use engine::metadata::Image;
 use engine::partition::{IsrProposal, Partition};
-use engine::reconcile::{Action, Local, LocalPartition, LocalTopic, Origin, Role, plan};
+use engine::reconcile::{Action, Local, LocalPartition, Origin, Role, plan};
 use protocol::ErrorCode;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicPartition};
@@ -95,8 +95,7 @@ impl Node {
         if self.replica.is_some() {
             let held =
                 LocalPartition { topic_id: TOPIC_ID, role: self.role, origin: Origin::Assigned };
-            let held = LocalTopic { partitions: [(PARTITION, held)].into(), ..Default::default() };
-            local.topics.insert(topic(TOPIC), held);
+            local.topics.entry(topic(TOPIC)).or_default().partitions.insert(PARTITION, held);
         }
         for action in plan(self.id, &local, image) {
             match (action, &mut self.replica) {
