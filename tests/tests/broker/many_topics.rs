@@ -75,6 +75,23 @@ async fn a_lost_directory_is_noticed_if_only_an_appended_block_lists_it() {
 }
 
 #[tokio::test]
+async fn an_idle_broker_replaces_a_damaged_checkpoint() {
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("log.flush.offset.checkpoint.interval.ms", "10");
+    });
+    let broker = broker.expect("a broker");
+    create_written(&broker, NewTopic::new("idle").partitions(1)).await;
+    let path = broker.properties().log_dir().join(Checkpoint::RecoveryPoint.file_name());
+    // The record can explain only one replacement.
+    for _ in 0..3 {
+        fs::write(&path, "damaged").expect("it is written");
+        let is_intact =
+            || offsets::parse(&recovery_points(&broker)).ok().filter(|it| !it.is_empty());
+        wait::until("an intact checkpoint", LIMIT, is_intact).expect("in time");
+    }
+}
+
+#[tokio::test]
 async fn a_broker_key_reaches_topics_with_and_without_overrides() {
     let broker = Sapwood::start().expect("a broker");
     let plain = create_written(&broker, NewTopic::new("plain").partitions(1)).await;

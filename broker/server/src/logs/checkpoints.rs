@@ -1,6 +1,7 @@
 //! Writes the checkpoints with the offsets of the partitions, so that a restart reads only the records after them.
 //!
-//! Only the first and the last checkpoint of a process visit every partition. The others visit [those that have changed](super::by_dir).
+//! The first and the last checkpoint of a process visit every partition, and so does one in an hour. The others visit
+//! [those that have changed](super::by_dir).
 
 use std::sync::Arc;
 
@@ -53,7 +54,7 @@ impl Partitions {
         // One at a time, so that older offsets do not overwrite newer ones.
         let guard = self.dirs[log_dir].lock_checkpoints();
         let mut due = self.by_dir.take_changed(log_dir);
-        if is_last || !guard.is_swept() {
+        if is_last || guard.wants_sweep() {
             due.extend(self.registry.partitions_in(log_dir));
             let live = due.iter().filter(|it| !it.is_retired()).map(|it| it.id.clone());
             guard.sweep(&live.chain(self.dirs.unopened()).collect());

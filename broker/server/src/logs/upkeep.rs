@@ -27,6 +27,9 @@ const PRODUCERS_MAX: usize = 100_000;
 /// if that backup is more than two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
+/// The number of checkpoint intervals after which the files are replaced, so that damage to them does not last.
+const RENEWAL: u32 = 60;
+
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let dir = &partitions.dirs[log_dir];
@@ -41,6 +44,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         tokio::time::interval_at(tokio::time::Instant::now() + retention, retention);
     let checkpoint = partitions.config().log.flush_offset_checkpoint_interval;
     let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
+    let renewal = checkpoint.period() * RENEWAL;
+    let mut renewal = tokio::time::interval_at(tokio::time::Instant::now() + renewal, renewal);
     let mut cooling = tokio::time::interval(COOLING);
     let mut generation = tokio::time::interval(GENERATION);
     generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -67,6 +72,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             () = dir.checkpoints_wanted() => partitions.round(move |partitions| {
                 partitions.write_checkpoints_in(log_dir);
             }).await,
+            _ = renewal.tick() => dir.want_sweep(),
             _ = checkpoint.tick() => partitions.round(move |partitions| {
                 partitions.sync_remaining(log_dir);
                 partitions.write_checkpoints_in(log_dir);

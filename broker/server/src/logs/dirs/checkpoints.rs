@@ -37,8 +37,8 @@ pub(super) struct Checkpoints {
     points: Mutex<CheckpointOffsets>,
     /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
     files: Mutex<[CheckpointFile; 4]>,
-    /// True once this process has removed the offsets of the logs that were gone when it started.
-    is_swept: AtomicBool,
+    /// True if the next checkpoint must visit every log, and replace the files.
+    wants_sweep: AtomicBool,
     /// Notified when they should be written early.
     wanted: Notify,
     /// True if the log start offsets matched their checksum at startup. `None` if Kafka or an earlier release has written them.
@@ -70,7 +70,7 @@ impl Checkpoints {
             write_lock: Mutex::new(()),
             points: Mutex::new(points),
             files: Mutex::new(files),
-            is_swept: AtomicBool::new(false),
+            wants_sweep: AtomicBool::new(true),
             wanted: Notify::new(),
             are_starts_intact,
         }
@@ -127,9 +127,9 @@ impl CheckpointGuard<'_> {
         self.dir.points().note(id, offsets);
     }
 
-    /// Returns whether this process has called [`Self::sweep`].
-    pub(crate) fn is_swept(&self) -> bool {
-        self.dir.checkpoints.is_swept.load(Ordering::Relaxed)
+    /// Returns whether [`Self::sweep`] is due.
+    pub(crate) fn wants_sweep(&self) -> bool {
+        self.dir.checkpoints.wants_sweep.load(Ordering::Relaxed)
     }
 
     /// Removes all logs except the `kept` ones, and makes the next save replace the files. The cleaner's may not be needed at all.
@@ -138,7 +138,7 @@ impl CheckpointGuard<'_> {
         let mut files = self.dir.checkpoints.files.lock();
         let needed = files.iter_mut().filter(|file| file.checkpoint() != Checkpoint::Cleaner);
         needed.for_each(CheckpointFile::outdate);
-        self.dir.checkpoints.is_swept.store(true, Ordering::Relaxed);
+        self.dir.checkpoints.wants_sweep.store(false, Ordering::Relaxed);
     }
 
     /// Makes every later save leave the files in Kafka's format.
@@ -170,6 +170,11 @@ impl LogDir {
     /// Requests an early write of the checkpoints, because a leader is waiting for a log start offset to reach the disk.
     pub(crate) fn want_checkpoints(&self) {
         self.checkpoints.wanted.notify_one();
+    }
+
+    /// Makes the next checkpoint visit every log, and replace the files.
+    pub(crate) fn want_sweep(&self) {
+        self.checkpoints.wants_sweep.store(true, Ordering::Relaxed);
     }
 
     /// Waits until the checkpoints are requested early.
