@@ -3,7 +3,6 @@
 //! The first search after a change of the segments creates it, and all later ones share it.
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use protocol::ids::{Offset, TimestampMs};
@@ -33,7 +32,7 @@ pub(super) struct Catalog {
 impl Log {
     /// Returns the segments, for a search that begins at `from`.
     pub(super) fn segments_for(&self, from: Offset) -> Segments {
-        self.was_read.store(true, Ordering::Relaxed);
+        self.note_read();
         let catalog = self.sealed.catalog();
         debug_assert!(catalog.lists_all_aborts(), "the catalog of {self:?} is out of date");
         Segments { catalog, active: self.active.view(self.offsets.end, from) }

@@ -261,11 +261,11 @@ impl Log {
     }
 
     /// Releases resources that can be restored on demand. Call this periodically. The active segment keeps its map, file and memory if it
-    /// was appended to since the last call. The other segments release their index entries, which later searches find in the files.
+    /// was appended to since the last call. The other segments close their index files, and release the entries that are saved there.
     pub fn cool(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
         let is_cold = self.active.cool(synced);
-        // A reader may load its indexes after this call, so another full turn must follow.
+        // A reader may open its indexes after this call, so another full turn must follow.
         self.coolings_left = match std::mem::take(self.was_read.get_mut()) || !is_cold {
             true => self.sealed.len() / COOLED_AT_ONCE + 1,
             false => self.coolings_left.saturating_sub(1),
@@ -289,15 +289,20 @@ impl Log {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }
 
-    fn view(&self, sealed: &Sealed, end: Offset) -> View {
+    /// Keeps the log warm, because a reader may open index files, or rebuild an index.
+    fn note_read(&self) {
         self.was_read.store(true, Ordering::Relaxed);
+    }
+
+    fn view(&self, sealed: &Sealed, end: Offset) -> View {
+        self.note_read();
         let interval = u64::from(self.config.index_interval_bytes);
         View { segment: sealed.segment.clone(), size: sealed.size, end, interval, recent: None }
     }
 
     /// Returns the segment that may hold `offset`, and all later segments.
     fn views_from(&self, offset: Offset) -> impl Iterator<Item = View> + '_ {
-        self.was_read.store(true, Ordering::Relaxed);
+        self.note_read();
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
         let first = match self.active.base() <= offset {
             true => self.sealed.len(),
