@@ -58,7 +58,7 @@ async fn prune(broker: Arc<Broker>) {
             due_at = Instant::now() + interval;
             broker
                 .metrics
-                .forget_queues(|group, _| present.iter().all(|groups| !groups.contains(group)));
+                .forget_queues(|group| present.iter().all(|groups| !groups.contains(group)));
             present[0] = std::mem::take(&mut present[1]);
         }
         for hosted in broker.share_state_logs() {

@@ -70,7 +70,9 @@ impl Metrics {
     pub fn forget_topic(&self, name: &str) {
         self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
         self.changed_topics.lock().insert(name.into());
-        self.forget_queues(|_, topic| topic == name);
+        for queue in self.queues.names_with(&format!("{name}:")) {
+            self.queues.remove(&queue, |_, _| ());
+        }
     }
 
     /// Returns the metrics of a share group in a topic.
@@ -78,10 +80,10 @@ impl Metrics {
         self.queues.of(&format!("{topic}:{group}"))
     }
 
-    /// Removes the metrics for whose group and topic `is_gone` holds.
-    pub fn forget_queues(&self, is_gone: impl Fn(&str, &str) -> bool) {
+    /// Removes the metrics of the share groups for which `is_gone` holds.
+    pub fn forget_queues(&self, is_gone: impl Fn(&str) -> bool) {
         for (name, _) in self.queues.all() {
-            if name.split_once(':').is_some_and(|(topic, group)| is_gone(group, topic)) {
+            if name.split_once(':').is_some_and(|(_, group)| is_gone(group)) {
                 self.queues.remove(&name, |_, _| ());
             }
         }
@@ -204,6 +206,16 @@ mod tests {
             ]
         );
         assert_eq!(lines(&page, "sapwood_topic_records_in_total").len(), 2);
+    }
+
+    #[test]
+    fn a_deleted_topic_takes_only_its_own_queues_with_it() {
+        let metrics = Metrics::default();
+        for (group, topic) in [("g", "a"), ("h:i", "a"), ("g", "a.b"), ("g", "ab"), ("a", "b")] {
+            drop(metrics.of_queue(group, topic));
+        }
+        metrics.forget_topic("a");
+        assert_eq!(metrics.queues.names_with("").join(" "), "a.b:g ab:g b:a");
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! The counts of a removed name stay in the total, because a counter that decreases looks like a restart.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -51,6 +52,13 @@ impl<T: Default> Registry<T> {
         if let Some(handle) = self.names.lock().remove(name) {
             absorb(&self.unnamed, &handle);
         }
+    }
+
+    /// Returns the names that begin with a prefix.
+    pub(super) fn names_with(&self, prefix: &str) -> Vec<Arc<str>> {
+        let names = self.names.lock();
+        let later = names.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        later.map(|(name, _)| name).take_while(|name| name.starts_with(prefix)).cloned().collect()
     }
 
     /// Returns all names with their handles, in order.
