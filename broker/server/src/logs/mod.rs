@@ -47,7 +47,7 @@ use engine::partition::AppendError;
 use parking_lot::{Mutex, RwLock};
 use platform::{Platform, Tasks, watch};
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, TopicId, TopicName, TopicPartition};
+use protocol::ids::{NodeId, TopicName, TopicPartition};
 use raft::RaftHost;
 use storage::log::Lost;
 use tokio::sync::Notify;
@@ -62,8 +62,8 @@ use self::dirs::{LogDirId, LogDirs};
 use self::following::Following;
 use self::hosted::{HostedPartition, Partition, PartitionGuard, Registry};
 use self::notices::Notices;
-use self::revision::Revision;
 use self::space::cleaner::Compactions;
+use self::space::expendable::Expendable;
 pub(crate) use self::space::{StorageLedger, StoredBytes};
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
@@ -79,8 +79,7 @@ pub struct Partitions {
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
     agendas: Arc<Agendas>,
-    /// The hosted topics that may lose records early, as of a revision.
-    expendable: Mutex<(Revision, Vec<TopicId>)>,
+    expendable: Mutex<Expendable>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
     /// cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,

@@ -78,6 +78,15 @@ impl Configs {
         self.values.range(move |it| it.kind.cmp(&kind)).map(|(resource, _)| resource)
     }
 
+    /// Returns the topics whose values differ from those in `old`.
+    pub fn topics_changed_since(&self, old: &Self) -> Vec<TopicName> {
+        use crate::metadata::Change::{Added, Changed, Removed};
+        let changes = self.values.changes(&old.values, Arc::ptr_eq).into_iter();
+        changes
+            .filter_map(|(Added(it, _) | Changed(it, ..) | Removed(it, _))| it.as_topic())
+            .collect()
+    }
+
     pub(in crate::metadata) fn map(&self) -> &ChunkedMap<ConfigResource, Arc<ConfigValues>> {
         &self.values
     }

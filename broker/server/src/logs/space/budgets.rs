@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::metadata::{ConfigValues, Image, Topic};
+use engine::metadata::{Image, Topic};
 use engine::partition::budget::{Excess, oldest_segments};
 use futures::future::join_all;
 use protocol::extension::{DescribeSegments, Extension, NewStart, PartitionSegments, TrimToBudget};
@@ -14,7 +14,6 @@ use protocol::ids::{NodeId, TopicId};
 use tokio::time::{sleep, timeout};
 
 use crate::logs::Partitions;
-use crate::logs::revision::Revision;
 
 /// The interval between two rounds.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -27,23 +26,15 @@ type Budgets = BTreeMap<TopicId, i64>;
 
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
-    // The budgets, unless they must be collected again.
-    let mut budgets: Option<Budgets> = None;
-    let mut revision = Revision::default();
     loop {
         sleep(INTERVAL).await;
-        if revision.advance(&partitions) {
-            budgets = None;
-        }
         let image = partitions.image();
         if !is_planner(&partitions, &image) {
             continue;
         }
-        if budgets.is_none() {
-            budgets = partitions.blocking(|partitions| collect_budgets(partitions)).await.ok();
-        }
-        if let Some(budgets) = budgets.as_ref().filter(|budgets| !budgets.is_empty()) {
-            enforce_budgets(&partitions, &image, budgets).await;
+        let budgets = partitions.blocking(|partitions| collect_budgets(partitions)).await;
+        if let Some(budgets) = budgets.ok().filter(|budgets| !budgets.is_empty()) {
+            enforce_budgets(&partitions, &image, &budgets).await;
         }
     }
 }
@@ -69,15 +60,12 @@ pub(super) async fn call<E: Extension>(
 
 fn collect_budgets(partitions: &Partitions) -> Budgets {
     let image = partitions.image();
-    let defaults = Arc::new(partitions.services.settings.load().topic(&ConfigValues::new()));
     let budget = |topic: &Arc<Topic>| {
-        let config = match image.configs().of_topic(&topic.name) {
-            Some(_) => partitions.resolve_topic(&image, &topic.name),
-            None => Arc::clone(&defaults),
-        };
+        let config = partitions.resolve_topic(&image, &topic.name);
         Some((topic.id, partitions.policy(&topic.name, &config).budget_bytes?))
     };
-    image.topics().iter().filter_map(budget).collect()
+    let limited = partitions.expendable_topics(&image, |policy| policy.budget_bytes.is_some());
+    limited.into_iter().filter_map(budget).collect()
 }
 
 async fn enforce_budgets(partitions: &Arc<Partitions>, image: &Image, budgets: &Budgets) {

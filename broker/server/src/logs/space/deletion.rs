@@ -74,27 +74,15 @@ impl Partitions {
         Ok(deleted)
     }
 
-    /// Returns the hosted topics with a budget or with `retention.min.ms`.
-    fn expendable_topics(&self) -> Vec<TopicId> {
-        let (revision, ids) = &mut *self.expendable.lock();
-        if revision.advance(self) {
-            let topics = self.registry.topics();
-            let expendable = topics.all().filter(|topic| {
-                let policy = self.policy(&topic.name, &topic.config());
-                policy.budget_bytes.is_some() || policy.min_ms.is_some()
-            });
-            *ids = expendable.map(|topic| topic.id).collect();
-        }
-        ids.clone()
-    }
-
     /// Returns the partitions of the expendable topics with a policy of this kind, each with its topic's configuration.
     pub(crate) fn partitions_with(
         &self,
         is_wanted: impl Fn(Policy) -> bool,
     ) -> Vec<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topics = self.registry.topics();
-        let expendable = self.expendable_topics().into_iter().filter_map(|id| topics.by_id(id));
+        let image = self.image();
+        let expendable = self.expendable_topics(&image, &is_wanted).into_iter();
+        let expendable = expendable.filter_map(|topic| topics.by_id(topic.id));
         let wanted = expendable.filter(|it| is_wanted(self.policy(&it.name, &it.config())));
         let partitions = wanted.flat_map(|topic| {
             let hosted = topic.partitions.iter().flatten();

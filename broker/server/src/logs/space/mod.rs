@@ -7,6 +7,7 @@ mod budgets;
 pub(super) mod cleaner;
 mod deleted_topics;
 mod deletion;
+pub(super) mod expendable;
 mod pressure;
 mod quotas;
 mod reclaim;
