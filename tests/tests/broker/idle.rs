@@ -160,3 +160,25 @@ async fn a_longer_retention_of_the_cluster_causes_no_visits_to_idle_logs() {
         assert!(started.elapsed() < LIMIT, "a longer retention has caused {visits} visits");
     }
 }
+
+#[tokio::test]
+async fn a_new_topic_causes_no_visits_to_the_others_of_its_storage_quota() {
+    let fixture = Fixture::start();
+    let all_topics = vec![("topic".to_owned(), Some("team.*".to_owned()))];
+    let quota = [("storage_bytes".to_owned(), Some(1e12))];
+    fixture.client.admin().alter_quotas(&all_topics, &quota).await.expect("the quota");
+    fixture.written(NewTopic::new("team.idle"), IDLE_PARTITIONS, 0).await;
+
+    // The visits that follow the writes must end. Each try contains a round of the quotas.
+    let started = wait::now();
+    for number in 0..u16::MAX {
+        let before = fixture.visits();
+        fixture.written(NewTopic::new(format!("team.new{number}")), 1, 0).await;
+        sleep(Duration::from_secs(1)).await;
+        let visits = fixture.visits() - before;
+        if visits < f64::from(IDLE_PARTITIONS) {
+            break;
+        }
+        assert!(started.elapsed() < LIMIT, "a new topic has caused {visits} visits");
+    }
+}

@@ -280,9 +280,7 @@ impl Partitions {
         let topics = self.registry.topics();
         let mut visits = Vec::with_capacity(due.len());
         for hosted in due {
-            let is_it = |known: &Arc<HostedPartition>| Arc::ptr_eq(known, &hosted);
-            let topic = topics.by_id(hosted.topic_id);
-            match topic.filter(|topic| topic.partition(hosted.id.partition).is_some_and(is_it)) {
+            match topics.by_id(hosted.topic_id).filter(|_| topics.contains(&hosted)) {
                 Some(topic) => visits.push(Visit::new(chore, hosted, Arc::clone(&topic.config()))),
                 // It is about to enter the registry.
                 None => hosted.review_for(chore),

@@ -25,7 +25,6 @@ pub(crate) mod producer_charges;
 pub(crate) mod reads;
 pub(crate) mod ready_list;
 mod registry;
-mod revision;
 pub(crate) mod signal;
 mod space;
 pub(crate) mod subscribers;

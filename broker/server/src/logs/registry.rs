@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arc_swap::{ArcSwap, Guard};
 use config::TopicConfig;
-use engine::metadata::ChunkedMap;
+use engine::metadata::{Change, ChunkedMap};
 use indexmap::IndexMap;
 use platform::watch;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
@@ -90,6 +90,23 @@ impl Topics {
     /// Returns all topics, in no particular order.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<HostedTopic>> {
         self.by_name.values()
+    }
+
+    /// Returns the partitions of `old` that this snapshot lacks.
+    pub(super) fn removed_since(&self, old: &Self) -> Vec<Arc<HostedPartition>> {
+        let changes = self.by_id.changes(&old.by_id, Arc::ptr_eq).into_iter();
+        let topics = changes.filter_map(|change| match change {
+            Change::Changed(id, ..) | Change::Removed(id, _) => old.by_id(*id),
+            Change::Added(..) => None,
+        });
+        let before = topics.flat_map(|topic| topic.partitions.iter().flatten());
+        before.filter(|hosted| !self.contains(hosted)).cloned().collect()
+    }
+
+    /// Returns whether it has this very partition, and not another one with the same id.
+    pub(super) fn contains(&self, hosted: &Arc<HostedPartition>) -> bool {
+        let known = self.by_id(hosted.topic_id).and_then(|it| it.partition(hosted.id.partition));
+        known.is_some_and(|known| Arc::ptr_eq(known, hosted))
     }
 }
 

@@ -125,6 +125,15 @@ impl Quotas {
         self.keys.of(&key) > 0
     }
 
+    /// Returns whether any quota with this key differs from that in `old`.
+    pub fn have_changed(&self, key: QuotaKey, old: &Self) -> bool {
+        use crate::metadata::Change::{Added, Changed, Removed};
+        let mut changes = self.by_entity.changes(&old.by_entity, Arc::ptr_eq).into_iter();
+        changes.any(|(Added(it, _) | Changed(it, ..) | Removed(it, _))| {
+            self.get(key, it) != old.get(key, it)
+        })
+    }
+
     /// Returns the number of partitions that count toward the quotas of a prefix; 0 if it has no quota.
     pub(in crate::metadata) fn partitions_of_prefix(&self, entity: &QuotaEntity) -> usize {
         self.partitions.of(entity)

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::ops::Index;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use config::BrokerConfig;
 use parking_lot::Mutex;
@@ -55,6 +56,8 @@ pub struct LogDirs {
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
     /// The logs of deleted topics, by partition and log dir.
     trash: Mutex<BTreeMap<(Key, LogDirId), TrashedCopy>>,
+    /// Incremented after each change of `trash`.
+    trash_changes: AtomicU64,
 }
 
 impl Index<LogDirId> for LogDirs {
@@ -124,6 +127,7 @@ impl LogDirs {
             generations: Mutex::default(),
             unopened: Mutex::default(),
             trash: Mutex::default(),
+            trash_changes: AtomicU64::new(0),
         })
     }
 

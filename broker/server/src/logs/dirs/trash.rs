@@ -1,6 +1,7 @@
 //! The logs in the [trash](storage::dir::TrashedLog) of the log dirs.
 
 use std::io;
+use std::sync::atomic::Ordering;
 
 use engine::metadata::Trash;
 use protocol::ids::{TimestampMs, TopicPartition};
@@ -78,15 +79,36 @@ impl LogDirs {
         let files = self[log_dir].store.trashed_files(&log).unwrap_or_default();
         let bytes = files.iter().sum();
         let inodes = files.len() as u64 + 1;
-        self.trash.lock().insert((log.key(), log_dir), TrashedCopy { log_dir, log, bytes, inodes });
+        self.set_trashed(log_dir, log.key(), Some(TrashedCopy { log_dir, log, bytes, inodes }));
+    }
+
+    /// Adds or removes a log in the list of the trash, and returns the previous one.
+    fn set_trashed(
+        &self,
+        log_dir: LogDirId,
+        key: Key,
+        copy: Option<TrashedCopy>,
+    ) -> Option<TrashedCopy> {
+        let mut trash = self.trash.lock();
+        let previous = match copy {
+            Some(copy) => trash.insert((key, log_dir), copy),
+            None => Some(trash.remove(&(key, log_dir))?),
+        };
+        self.trash_changes.fetch_add(1, Ordering::Release);
+        previous
+    }
+
+    /// Returns a number that grows whenever a log enters or leaves the trash.
+    pub(in crate::logs) fn trash_changes(&self) -> u64 {
+        self.trash_changes.load(Ordering::Acquire)
     }
 
     /// Deletes a partition's log in the trash of a log dir, if there is one. Blocks.
     pub(crate) fn erase(&self, log_dir: LogDirId, key: Key) -> io::Result<()> {
-        let Some(copy) = self.trash.lock().remove(&(key, log_dir)) else { return Ok(()) };
+        let Some(copy) = self.set_trashed(log_dir, key, None) else { return Ok(()) };
         let erased = self[log_dir].store.erase(&copy.log, self.random.uuid());
         if erased.is_err() && self[log_dir].store.trashed_files(&copy.log).is_ok() {
-            self.trash.lock().insert((key, log_dir), copy);
+            self.set_trashed(log_dir, key, Some(copy));
         }
         erased
     }
@@ -132,7 +154,7 @@ impl LogDirs {
         if opened.end_offset() < log.end {
             dir.lock_checkpoints().lower(partition, opened.end_offset())?;
         }
-        self.trash.lock().remove(&(log.key(), *log_dir));
+        self.set_trashed(*log_dir, log.key(), None);
         Ok(opened)
     }
 }

@@ -3,13 +3,26 @@
 use std::collections::BTreeMap;
 
 use engine::metadata::eviction::Holding;
-use engine::metadata::{Image, TrashedTopic};
+use engine::metadata::{Image, Trash, TrashedTopic};
 use protocol::extension::DeletedTopic;
 use protocol::ids::TopicId;
 
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::dirs::TrashedCopy;
+
+/// The state of the trash that a periodic task has last seen: in the metadata, and in the log dirs.
+#[derive(Debug, Default)]
+pub(super) struct TrashRevision(Option<(u64, Trash)>);
+
+impl TrashRevision {
+    /// Moves on to the current revision, and returns whether it is a new one. Call this before
+    /// reading the state, so that a change in between counts next time.
+    pub(super) fn advance(&mut self, partitions: &Partitions) -> bool {
+        let current = (partitions.dirs.trash_changes(), partitions.image().trash().clone());
+        self.0.replace(current) != self.0
+    }
+}
 
 impl Partitions {
     /// Returns the topics in the trash, oldest deletion first.
@@ -61,6 +74,12 @@ impl Partitions {
         let image = self.image();
         copies.retain(|copy| copy.log_dir == log_dir && !self.is_needed(&image, copy));
         copies
+    }
+
+    /// Returns whether the trash has a log whose topic is no longer deleted.
+    pub(super) fn has_returning_logs(&self) -> bool {
+        let image = self.image();
+        self.dirs.trashed().iter().any(|copy| image.trash().restored(copy.log.topic_id).is_some())
     }
 
     fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {

@@ -8,21 +8,22 @@
 //!
 //! Each kind yields to those below it, so a tenant is never refused for space that the broker can free.
 //!
-//! A round measures only the logs that have changed. After a change of the metadata, it starts over.
+//! A round measures only the logs that have changed. After a change of the storage quotas, it starts over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use engine::metadata::eviction::Holding;
 use engine::metadata::{QuotaEntity, QuotaKey, Quotas};
 use protocol::ids::{TopicName, TopicPartition};
 use storage::log::Footprint;
 
 use super::StoredBytes;
+use super::deleted_topics::TrashRevision;
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::dirs::TrashedCopy;
-use crate::logs::hosted::HostedPartition;
-use crate::logs::revision::Revision;
+use crate::logs::hosted::Topics;
 
 /// The number of files that even a log with one segment may have. The quota of partitions limits those.
 const FILES_OF_ANY_LOG: u64 = 16;
@@ -30,11 +31,15 @@ const FILES_OF_ANY_LOG: u64 = 16;
 /// The space that counts against each storage quota, as of the last round.
 #[derive(Debug, Default)]
 pub(crate) struct StorageLedger {
-    revision: Revision,
-    /// The quotas of that revision; `None` if none of them limits storage.
+    /// `None` if none of them limits storage.
     quotas: Option<Quotas>,
+    /// A snapshot that has every log in `footprints`.
+    topics: Topics,
+    trash: TrashRevision,
     footprints: BTreeMap<TopicPartition, Footprint>,
     accounts: BTreeMap<QuotaEntity, Account>,
+    /// The accounts with deleted topics.
+    with_trash: BTreeSet<QuotaEntity>,
     /// The accounts that had spare space beyond their quotas.
     exceeded: BTreeSet<QuotaEntity>,
 }
@@ -43,6 +48,7 @@ pub(crate) struct StorageLedger {
 #[derive(Debug, Default)]
 struct Account {
     limit: f64,
+    logs: usize,
     needed: u64,
     trashed: u64,
     preallocated: u64,
@@ -53,27 +59,36 @@ struct Account {
 impl Partitions {
     /// Publishes the needed bytes for each storage quota, and has the log dirs free the spare space that exceeds one. Blocks.
     pub(crate) fn check_storage_quotas(&self, ledger: &mut StorageLedger, stored: &StoredBytes) {
-        let is_new = ledger.revision.advance(self);
-        if is_new {
-            self.reset_ledger(ledger);
-        }
+        let is_new = self.follow_quotas(ledger);
         let mut changed = std::mem::take(&mut ledger.exceeded);
-        for visit in self.all_visits(Chore::Quota) {
+        let visits = self.all_visits(Chore::Quota);
+        // Loaded in between, so that it has every log that a visit can still lock.
+        let topics = Topics::clone(&self.registry.topics());
+        for removed in topics.removed_since(&ledger.topics) {
+            changed.extend(ledger.record(&removed.id, None));
+        }
+        ledger.topics = topics.clone();
+        for visit in visits {
             let hosted = &visit.hosted;
             if ledger.limits(&hosted.id.topic).is_empty() {
                 visit.dismiss();
             } else if let Ok(footprint) = hosted.lock_briefly().map(|it| it.log().footprint()) {
-                changed.extend(ledger.record(hosted, footprint));
+                changed.extend(ledger.record(&hosted.id, Some(footprint)));
                 visit.end(None);
             }
+        }
+        if ledger.trash.advance(self) {
+            changed.extend(ledger.record_trash(&self.holdings(&self.image(), trashed_bytes)));
         }
         if is_new {
             stored.replace(ledger.accounts.iter().map(|(entity, it)| (entity.clone(), it.needed)));
         }
         for entity in &changed {
-            stored.update(entity, ledger.accounts.get(entity).map_or(0, |it| it.needed));
+            if ledger.accounts.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
+                ledger.accounts.remove(entity);
+            }
+            stored.update(entity, ledger.accounts.get(entity).map(|it| it.needed));
         }
-        let topics = self.registry.topics();
         let removals = self.dirs.iter().flat_map(|dir| dir.removals.pending_bytes());
         let removals = removals.filter(|(topic, _)| topics.by_name(topic).is_some());
         let over_quota = Arc::new(ledger.over_quota(changed, removals));
@@ -82,24 +97,23 @@ impl Partitions {
         }
     }
 
-    /// Empties the ledger, enters the deleted topics, and puts the logs with a quota on the agenda.
-    fn reset_ledger(&self, ledger: &mut StorageLedger) {
+    /// Notes the current quotas. If those for storage have changed, empties the ledger, puts the
+    /// logs with a quota on the agenda, and returns `true`.
+    fn follow_quotas(&self, ledger: &mut StorageLedger) -> bool {
         let image = self.image();
-        *ledger = StorageLedger {
-            revision: std::mem::take(&mut ledger.revision),
-            quotas: image.quotas().has_any(QuotaKey::Storage).then(|| image.quotas().clone()),
-            ..StorageLedger::default()
-        };
-        for (trashed, bytes) in self.holdings(&image, trashed_bytes) {
-            for (entity, limit) in ledger.limits(&trashed.topic.name) {
-                ledger.account(entity, limit).trashed += bytes;
+        let quotas = image.quotas();
+        let is_new =
+            ledger.quotas.as_ref().is_none_or(|old| quotas.have_changed(QuotaKey::Storage, old));
+        ledger.quotas = quotas.has_any(QuotaKey::Storage).then(|| quotas.clone());
+        if is_new {
+            *ledger = StorageLedger { quotas: ledger.quotas.take(), ..StorageLedger::default() };
+            for hosted in self.registry.partitions() {
+                if !ledger.limits(&hosted.id.topic).is_empty() {
+                    hosted.review_for(Chore::Quota);
+                }
             }
         }
-        for hosted in self.registry.partitions() {
-            if !ledger.limits(&hosted.id.topic).is_empty() {
-                hosted.review_for(Chore::Quota);
-            }
-        }
+        is_new
     }
 }
 
@@ -120,23 +134,46 @@ impl StorageLedger {
         self.accounts.entry(entity).or_insert_with(|| Account { limit, ..Account::default() })
     }
 
-    /// Replaces the footprint of a log. Returns the accounts that it counts against.
-    fn record(&mut self, hosted: &HostedPartition, new: Footprint) -> Vec<QuotaEntity> {
-        let old = self.footprints.insert(hosted.id.clone(), new);
-        let old = old.unwrap_or(Footprint { needed_bytes: 0, preallocated_bytes: 0 });
-        let limits = self.limits(&hosted.id.topic);
+    /// Replaces or removes the footprint of a log. Returns the accounts that it counts against.
+    fn record(&mut self, id: &TopicPartition, new: Option<Footprint>) -> Vec<QuotaEntity> {
+        let old = match new {
+            Some(new) => self.footprints.insert(id.clone(), new),
+            None => self.footprints.remove(id),
+        };
+        let limits = self.limits(&id.topic);
         for (entity, limit) in &limits {
             let account = self.account(entity.clone(), *limit);
-            account.needed = account.needed - old.needed_bytes + new.needed_bytes;
-            account.preallocated =
-                account.preallocated - old.preallocated_bytes + new.preallocated_bytes;
-            if new.preallocated_bytes > 0 {
-                account.preallocating.insert(hosted.id.clone());
-            } else {
-                account.preallocating.remove(&hosted.id);
+            if let Some(old) = old {
+                account.logs -= 1;
+                account.needed -= old.needed_bytes;
+                account.preallocated -= old.preallocated_bytes;
+                account.preallocating.remove(id);
+            }
+            if let Some(new) = new {
+                account.logs += 1;
+                account.needed += new.needed_bytes;
+                account.preallocated += new.preallocated_bytes;
+                account.preallocating.extend((new.preallocated_bytes > 0).then(|| id.clone()));
             }
         }
         limits.into_iter().map(|(entity, _)| entity).collect()
+    }
+
+    /// Replaces the deleted topics. Returns the accounts that have had any, or have some now.
+    fn record_trash(&mut self, holdings: &[Holding<'_>]) -> BTreeSet<QuotaEntity> {
+        let before = std::mem::take(&mut self.with_trash);
+        for entity in &before {
+            if let Some(account) = self.accounts.get_mut(entity) {
+                account.trashed = 0;
+            }
+        }
+        for (trashed, bytes) in holdings {
+            for (entity, limit) in self.limits(&trashed.topic.name) {
+                self.account(entity.clone(), limit).trashed += bytes;
+                self.with_trash.insert(entity);
+            }
+        }
+        &before | &self.with_trash
     }
 
     /// Returns the topics whose spare space exceeds a quota. Only accounts that have `changed`, or have files to remove, can have any.

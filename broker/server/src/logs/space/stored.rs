@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
-use engine::metadata::QuotaEntity;
+use engine::metadata::{ChunkedMap, QuotaEntity};
 
-/// The last measurements, which requests read without a lock. Clones share them.
+/// The last measurements, which requests read without a lock. Clones share them, and one task writes them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoredBytes(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    by_entity: ArcSwap<BTreeMap<QuotaEntity, AtomicU64>>,
+    by_entity: ArcSwap<ChunkedMap<QuotaEntity, Arc<AtomicU64>>>,
     changes: AtomicU64,
 }
 
@@ -36,16 +36,30 @@ impl StoredBytes {
 
     /// Replaces all measurements.
     pub(super) fn replace(&self, all: impl Iterator<Item = (QuotaEntity, u64)>) {
-        let all = all.map(|(entity, bytes)| (entity, AtomicU64::new(bytes)));
-        self.0.by_entity.store(Arc::new(all.collect()));
+        let mut next = ChunkedMap::default();
+        for (entity, bytes) in all {
+            next.insert(entity, Arc::new(AtomicU64::new(bytes)));
+        }
+        self.0.by_entity.store(Arc::new(next));
         self.0.changes.fetch_add(1, Ordering::Release);
     }
 
-    /// Changes the measurement of an entity that has one.
-    pub(super) fn update(&self, entity: &QuotaEntity, bytes: u64) {
-        let all = self.0.by_entity.load();
-        if all.get(entity).is_some_and(|known| known.swap(bytes, Ordering::Relaxed) != bytes) {
-            self.0.changes.fetch_add(1, Ordering::Release);
+    /// Sets or removes the measurement of an entity.
+    pub(super) fn update(&self, entity: &QuotaEntity, bytes: Option<u64>) {
+        if self.of(entity) == bytes {
+            return;
         }
+        let all = self.0.by_entity.load_full();
+        if let Some((known, bytes)) = all.get(entity).zip(bytes) {
+            known.store(bytes, Ordering::Relaxed);
+        } else {
+            let mut next = ChunkedMap::clone(&all);
+            match bytes {
+                Some(bytes) => next.insert(entity.clone(), Arc::new(AtomicU64::new(bytes))),
+                None => next.remove(entity),
+            };
+            self.0.by_entity.store(Arc::new(next));
+        }
+        self.0.changes.fetch_add(1, Ordering::Release);
     }
 }

@@ -3,7 +3,7 @@
 //! The controller checks every request, so two brokers may make the same one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use engine::controller::{DeletedTopic, DropCopies, PurgeTopics, RedateDeletions, SettleTopics};
@@ -16,9 +16,9 @@ use tracing::{info, warn};
 
 use super::StoredBytes;
 use super::budgets::is_planner;
+use super::deleted_topics::TrashRevision;
 use super::quotas::trashed_bytes;
 use crate::logs::dirs::LogDirId;
-use crate::logs::revision::Revision;
 use crate::logs::{Partitions, Services};
 use crate::peers::clock_check::SKEW_MAX;
 
@@ -160,7 +160,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let Services { platform, peers, controller, .. } = &partitions.services;
     let mut expiry = Expiry::new(&deletions(&partitions.image()));
     let mut undeleted = Ages::default();
-    let mut revision = Revision::default();
+    let mut revision = TrashRevision::default();
+    let mut last_image = Weak::new();
     let mut must_limit = false;
     // The count of changes to the stored bytes at which the trash was within all storage quotas.
     let mut fitted_at = None;
@@ -175,6 +176,10 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
             expiry.follow(deletions(&image), now);
             (must_limit, fitted_at) = (true, None);
         }
+        // A new live partition may push deleted ones out of their quota.
+        let is_new =
+            !std::mem::replace(&mut last_image, Arc::downgrade(&image)).ptr_eq(&last_image);
+        must_limit |= is_new && image.quotas().has_any(QuotaKey::Partitions);
         let expired = expiry.expired(now, peers.trusted_date(), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
         let settled = undeleted.older_than(now, unsettled(&image), settling);
@@ -281,10 +286,10 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
 /// Erases the files that a log dir still has of purged topics.
 #[derive(Debug, Default)]
 pub(super) struct Eraser {
-    revision: Revision,
+    revision: TrashRevision,
     /// The last purge for which the strays were searched.
     swept: u64,
-    /// True if the last call has found logs, which it may have failed to erase.
+    /// True if the last call has found logs that it may have failed to erase, or that a reassignment can make needless.
     has_found: bool,
 }
 
@@ -294,7 +299,7 @@ impl Eraser {
             return;
         }
         let needless = partitions.needless_trash(log_dir);
-        self.has_found = !needless.is_empty();
+        self.has_found = !needless.is_empty() || partitions.has_returning_logs();
         let image = partitions.image();
         let has_news = std::mem::replace(&mut self.swept, image.trash().last_purge()) != self.swept;
         if needless.is_empty() && !has_news {
