@@ -29,6 +29,7 @@ pub(crate) mod signal;
 mod space;
 pub(crate) mod subscribers;
 pub(crate) mod sync;
+mod ticks;
 pub(crate) mod topic;
 mod traffic;
 mod truncation;
@@ -66,6 +67,7 @@ use self::space::expendable::Expendable;
 pub(crate) use self::space::{StorageLedger, StoredBytes};
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
+use self::ticks::Ticks;
 use crate::peers::Peers;
 use crate::scheduling::StoredState;
 use crate::telemetry::Metrics;
@@ -78,6 +80,7 @@ pub struct Partitions {
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
     agendas: Arc<Agendas>,
+    ticks: Ticks,
     expendable: Mutex<Expendable>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
     /// cannot run at the same time.
@@ -134,6 +137,7 @@ impl Partitions {
             registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
             agendas: Agendas::new(dirs.len()),
+            ticks: Ticks::default(),
             expendable: Mutex::default(),
             dirs,
             may_change: RwLock::new(true),

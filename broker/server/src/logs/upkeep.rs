@@ -59,7 +59,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
                 if dir.journal.is_replaying() {
                     partitions.round(move |partitions| partitions.dirs.finish_replay(log_dir)).await;
                 }
-                space.reset();
+                space.reset_at(partitions.ticks.after(tokio::time::Instant::now(), SPACE_CHECK));
             }
             // Everything that waits for the disk runs on threads that may block.
             _ = retention.tick() => {

@@ -14,8 +14,8 @@ use tokio::time::sleep;
 use super::{LogDir, LogDirId};
 use crate::logs::Partitions;
 
-/// The pause between two checks.
-const PAUSE: Duration = Duration::from_secs(2);
+/// The interval between two checks.
+const INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_FILE: &str = ".pulse";
 /// The interval at which a network thread is woken during disk operations.
 const WAKE_INTERVAL: Duration = Duration::from_millis(500);
@@ -26,7 +26,7 @@ const WAKE_INTERVAL_OF_SEVERAL: Duration = Duration::from_millis(100);
 pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let dir = &partitions.dirs[log_dir];
     while !dir.has_failed() {
-        sleep(PAUSE).await;
+        partitions.ticks.wait(INTERVAL).await;
         if partitions.image().brokers().len() > 1 {
             // A simulated disk hangs by delaying the workers. Real ones may only be busy.
             let is_simulated = partitions.services.platform.workers.are_simulated();

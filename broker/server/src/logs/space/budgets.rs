@@ -11,7 +11,7 @@ use engine::partition::budget::{Excess, oldest_segments};
 use futures::future::join_all;
 use protocol::extension::{DescribeSegments, Extension, NewStart, PartitionSegments, TrimToBudget};
 use protocol::ids::{NodeId, TopicId};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::logs::Partitions;
 
@@ -27,7 +27,7 @@ type Budgets = BTreeMap<TopicId, i64>;
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
-        sleep(INTERVAL).await;
+        partitions.ticks.wait(INTERVAL).await;
         let image = partitions.image();
         if !is_planner(&partitions, &image) {
             continue;

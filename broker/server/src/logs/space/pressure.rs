@@ -38,7 +38,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         dir.monitor.write(|| dir.space.measure_pressure(percent_max, partitions.free_bytes_min()))
     };
     for round in 0_u64.. {
-        tokio::time::sleep(SPACE_CHECK).await;
+        partitions.ticks.wait(SPACE_CHECK).await;
         if dir.has_failed() {
             return;
         }

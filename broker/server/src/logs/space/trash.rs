@@ -11,7 +11,6 @@ use engine::machine::Instant;
 use engine::metadata::eviction::{self, Holding};
 use engine::metadata::{Image, QuotaEntity, QuotaKey};
 use protocol::ids::{TimestampMs, TopicId};
-use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::StoredBytes;
@@ -166,7 +165,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     // The count of changes to the stored bytes at which the trash was within all storage quotas.
     let mut fitted_at = None;
     loop {
-        sleep(INTERVAL).await;
+        partitions.ticks.wait(INTERVAL).await;
         let has_news = revision.advance(partitions);
         let image = partitions.image();
         let config = partitions.config();
