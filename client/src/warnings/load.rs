@@ -2,10 +2,10 @@
 
 use super::Warning;
 
-/// The number of replicas to plan for on one broker. This is a rule of thumb (docs/operating/capacity.md).
-pub const REPLICAS_PER_BROKER: usize = 4_000;
+/// The number of replicas to plan for on one broker. It is the most that has been measured (docs/operating/capacity.md).
+pub const REPLICAS_PER_BROKER: usize = 50_000;
 /// The number of replicas above which the rule warns.
-const REPLICAS_MAX: usize = 5 * REPLICAS_PER_BROKER;
+const REPLICAS_MAX: usize = 2 * REPLICAS_PER_BROKER;
 
 /// The replicas on one broker.
 #[derive(Clone, Debug)]

@@ -356,7 +356,10 @@ fn risky_settings_cause_warnings_that_only_a_strict_check_refuses() {
             "min.insync.replicas=1",
             "min.insync.replicas=1\n  why: topics with min.insync.replicas=1 may",
         ),
-        ("num.partitions=20001", "num.partitions=20001\n  why: 20001 replicas are far more than"),
+        (
+            "num.partitions=100001",
+            "num.partitions=100001\n  why: 100001 replicas are far more than",
+        ),
         (
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "listener PLAINTEXT\n  why: it does not authenticate clients",

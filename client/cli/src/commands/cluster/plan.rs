@@ -25,8 +25,8 @@ const DISK_HEADROOM: f64 = 1.25;
 const NETWORK_HEADROOM: f64 = 2.0;
 /// The memory of the process: enough for the requests and responses of clients that keep up.
 const PROCESS_BYTES: f64 = 256.0 * MIB;
-/// The memory of an idle replica: workload C4 of bench/RESULTS.md, rounded up.
-const REPLICA_BYTES: f64 = 6.0 * 1024.0;
+/// The memory of an idle replica: `bench/compare capacity`, rounded up.
+const REPLICA_BYTES: f64 = 8.0 * 1024.0;
 /// Consumers that lag by less than this time read from the page cache.
 const CACHED_SECONDS: f64 = 60.0;
 
@@ -167,10 +167,15 @@ impl Plan {
         let Totals { write, partitions, stored, serving, storing } = *totals;
         let (factor, consumers) = (f64::from(self.replicas), f64::from(self.consumers));
         let copies = counted(self.replicas.into(), "replica");
-        let replicas = sheet.step(
+        let replicas = Unit::Count.of(partitions.value * factor / storing.value);
+        let basis = match replicas.value > REPLICAS_PER_BROKER as f64 {
+            true => "extrapolated from",
+            false => "measured: up to",
+        };
+        sheet.step(
             "replicas_per_broker",
-            Unit::Count.of(partitions.value * factor / storing.value),
-            format!("{partitions} partitions × {copies} / {storing} storing (recommended: up to {REPLICAS_PER_BROKER})"),
+            replicas,
+            format!("{partitions} partitions × {copies} / {storing} storing ({basis} {REPLICAS_PER_BROKER})"),
         );
         sheet.step(
             "disk_per_broker",
