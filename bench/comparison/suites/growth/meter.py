@@ -1,5 +1,6 @@
 """The CPU time, I/O and memory of a set of brokers."""
 
+import contextlib
 import pathlib
 import time
 from statistics import median
@@ -34,6 +35,18 @@ def typical(usages):
 def cpu_clock(pid):
     """Returns Linux's id of a process's CPU clock, as `clock_getcpuclockid` does. It counts nanoseconds, also of ended threads."""
     return ~pid << 3 | 2
+
+
+def checkpointers(pid):
+    """Returns the status of each checkpointer thread of a process, by its id. Kafka has none."""
+    found = {}
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        # Other threads may end meanwhile.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            status = dict(line.split(":", 1) for line in (task / "status").read_text().splitlines())
+            if "checkpointer" in status["Name"]:
+                found[task.name] = status["State"].split()[0], int(status["voluntary_ctxt_switches"])
+    return found
 
 
 class Meter:
@@ -74,6 +87,27 @@ class Meter:
         end = time.monotonic() + fixed(limit, 0)
         while self.rate(fixed(0.2, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
             pass
+
+    def is_checkpointing(self):
+        """Returns whether a checkpointer runs within a second. It wakes ten times a second until its journal is idle.
+
+        The bytes written would not tell: a sync adds none, and an idle broker writes some every five seconds.
+        """
+
+        def threads():
+            return [thread for node in self.nodes for thread in sorted(checkpointers(node.process.pid).items())]
+
+        before = threads()
+        time.sleep(1)
+        return threads() != before or any(state != "S" for _, (state, _) in before)
+
+    def await_checkpoints(self, limit=300):
+        """Waits until the checkpointers rest, but no longer than `limit` seconds. Returns whether they had work."""
+        end = time.monotonic() + fixed(limit, 0)
+        had_work = False
+        while time.monotonic() < end and self.is_checkpointing():
+            had_work = True
+        return had_work
 
     def calibrate(self):
         """Measures the idle cost. Each sample is as long as the wait of a follower's fetch."""
