@@ -63,9 +63,9 @@ impl<K: Ord, V> SmallMap<K, V> {
         self.0.remove(at).map(|(_, value)| value)
     }
 
-    /// Removes the entries whose keys `keep` rejects.
-    pub fn retain(&mut self, keep: impl Fn(&K) -> bool) {
-        self.0.retain(|(key, _)| keep(key));
+    /// Removes the entries that `keep` rejects.
+    pub fn retain(&mut self, keep: impl Fn(&K, &V) -> bool) {
+        self.0.retain(|(key, value)| keep(key, value));
     }
 
     /// Returns the entries in order.

@@ -104,7 +104,7 @@ impl Replicas {
     /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to catch up.
     fn watch_assigned(&mut self, now: Instant) {
         let Self { me, assigned, followers, .. } = self;
-        followers.retain(|id| assigned.contains(id));
+        followers.retain(|id, _| assigned.contains(id));
         for id in assigned.iter().filter(|id| *id != me) {
             let unknown = Follower {
                 broker_epoch: None,

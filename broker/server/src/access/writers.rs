@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::health::{SILENCE_REPORTED_MS_MAX, is_steady};
-use engine::machine::Instant;
+use engine::machine::{Instant, SmallMap};
 use engine::metadata::{Image, Topic};
 use platform::SharedMutex;
 use protocol::extension::{ClientName, TopicWrites, Writer};
@@ -40,7 +40,7 @@ pub(crate) struct Writers {
 #[derive(Clone, Debug)]
 struct Written {
     all: RhythmMeter,
-    writers: BTreeMap<Arc<ClientName>, (RhythmMeter, Arc<Charge>)>,
+    writers: SmallMap<Arc<ClientName>, (RhythmMeter, Arc<Charge>)>,
     /// The last time at which a writer found no room.
     crowded_at: Option<Instant>,
     /// The sum of its leader epochs at the last review.
@@ -114,7 +114,7 @@ impl Written {
     fn new(now: Instant) -> Self {
         Self {
             all: RhythmMeter::new(now),
-            writers: BTreeMap::new(),
+            writers: SmallMap::default(),
             crowded_at: None,
             epochs: None,
             unsettled_at: now,
