@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// The maximum number of entries in a chunk. A larger one is split in two.
 pub(super) const CHUNK_ENTRIES_MAX: usize = 128;
 
+/// The number of entries by which a chunk's allocation grows. Doubling would leave most of a map empty.
+const CHUNK_GROWTH: usize = 16;
+
 type Chunk<K, V> = Arc<Vec<(K, V)>>;
 
 /// A sorted map that shares its unchanged parts with its clones.
@@ -194,9 +197,13 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
             return;
         }
         let entries = self.chunk_mut(chunk);
+        if entries.len() == entries.capacity() {
+            entries.reserve_exact(CHUNK_GROWTH);
+        }
         entries.insert(at, (key, value));
         if entries.len() > CHUNK_ENTRIES_MAX {
             let upper = entries.split_off(CHUNK_ENTRIES_MAX / 2);
+            entries.shrink_to_fit();
             Arc::make_mut(&mut self.chunks).insert(chunk + 1, Arc::new(upper));
         }
     }
@@ -337,6 +344,15 @@ mod tests {
         assert_eq!(keys.len(), map.len());
         for chunk in map.chunks.iter() {
             assert!((1..=CHUNK_ENTRIES_MAX).contains(&chunk.len()));
+        }
+    }
+
+    #[test]
+    fn a_growing_map_has_little_spare_capacity() {
+        let mut map = ChunkedMap::default();
+        for key in 0..1000u16 {
+            map.insert(key, 0u32);
+            assert!(map.chunks.iter().all(|chunk| chunk.capacity() - chunk.len() < CHUNK_GROWTH));
         }
     }
 

@@ -35,7 +35,7 @@ impl HostedTopic {
             id: hosted.topic_id,
             config,
             metrics: Arc::clone(&hosted.metrics),
-            partitions: Vec::new(),
+            partitions: Vec::with_capacity(1),
         }
     }
 

@@ -115,7 +115,8 @@ impl Topics {
     }
 
     pub(super) fn add(&mut self, record: &TopicRecord) {
-        let topic = Topic { id: record.id, name: record.name.clone(), partitions: Vec::new() };
+        let partitions = Vec::with_capacity(1);
+        let topic = Topic { id: record.id, name: record.name.clone(), partitions };
         let before = self.by_name.insert(record.name.clone(), Arc::new(topic));
         assert!(before.is_none(), "topic {} is added twice", record.name);
         let before = self.names.insert(record.id, record.name.clone());
@@ -254,9 +255,11 @@ impl Partition {
     }
 
     fn new(record: &PartitionRecord) -> Self {
+        // Equal lists share their memory.
+        let isr = if record.isr == record.replicas { &record.replicas } else { &record.isr };
         Self {
             replicas: record.replicas.clone(),
-            isr: record.isr.clone(),
+            isr: isr.clone(),
             leader: record.leader,
             leader_epoch: record.leader_epoch,
             partition_epoch: record.partition_epoch,
