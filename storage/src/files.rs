@@ -11,7 +11,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
@@ -59,7 +59,7 @@ struct Clock {
 /// A file that is opened on demand.
 pub(crate) struct Slot {
     files: OpenFiles,
-    path: PathBuf,
+    path: Box<Path>,
     /// True if the slot was used since the clock's hand last passed it.
     used: AtomicBool,
     state: Mutex<State>,
@@ -91,9 +91,14 @@ impl OpenFiles {
     }
 
     /// Creates a closed slot for a file.
-    pub(crate) fn slot(&self, path: PathBuf) -> Arc<Slot> {
+    pub(crate) fn slot(&self, path: &Path) -> Arc<Slot> {
         let state = Mutex::new(State { file: None, map: None, retired: false });
-        Arc::new(Slot { files: self.clone(), path, used: AtomicBool::new(false), state })
+        Arc::new(Slot {
+            files: self.clone(),
+            path: path.into(),
+            used: AtomicBool::new(false),
+            state,
+        })
     }
 
     fn opened(&self, slot: &Arc<Slot>) {
@@ -247,6 +252,8 @@ impl fmt::Debug for Slot {
 
 #[cfg(test)]
 mod tests {
+    use std::path::PathBuf;
+
     use super::*;
     use crate::disk::MemDisk;
 
@@ -255,7 +262,7 @@ mod tests {
         (0..count)
             .map(|number| {
                 files.disk().open(&path(number), OpenMode::CreateNew).expect("made");
-                files.slot(path(number))
+                files.slot(&path(number))
             })
             .collect()
     }

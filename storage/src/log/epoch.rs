@@ -68,6 +68,10 @@ impl EpochCache {
         }
         while self.starts.pop_if(|s| s.epoch >= epoch || s.start_offset >= start_offset).is_some() {
         }
+        if self.starts.is_empty() {
+            // Many logs never get a second epoch.
+            self.starts.reserve_exact(1);
+        }
         self.starts.push(EpochStart { epoch, start_offset });
         self.check();
         true

@@ -122,7 +122,7 @@ impl Segment {
             Known::Whole(index)
                 if index.entries().len() > ENTRIES_KEPT && aborted.unsaved.is_empty() =>
             {
-                let file = self.files.slot(self.path(FileKind::TransactionIndex));
+                let file = self.files.slot(&self.path(FileKind::TransactionIndex));
                 TxnBlocks::new(file, self.base, index.entries())
             }
             _ => return,

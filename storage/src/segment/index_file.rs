@@ -148,7 +148,7 @@ mod tests {
         let mut bytes = Vec::new();
         entries.iter().for_each(|entry| entry.write(Offset::ZERO, &mut bytes));
         write_entries(&disk, path, 0, &bytes).expect("written");
-        IndexFile::new(OpenFiles::new(disk, Budget::default()).slot(path.into()), Offset::ZERO)
+        IndexFile::new(OpenFiles::new(disk, Budget::default()).slot(path), Offset::ZERO)
     }
 
     fn up_to(max: i64) -> Limit<OffsetEntry> {

@@ -108,7 +108,7 @@ impl Segment {
             base,
             dir: dir.clone(),
             files: files.clone(),
-            log: files.slot(FileKind::Log.path(dir, base)),
+            log: files.slot(&FileKind::Log.path(dir, base)),
             offsets: Mutex::new(Sparse::new(base, offset_entries)),
             times: Mutex::new(Sparse::new(base, time_entries)),
             largest: Mutex::default(),
@@ -292,7 +292,7 @@ impl Segment {
         limit: Limit<E>,
         access: Access,
     ) -> Result<Option<E>, WalkError> {
-        let slot = || self.files.slot(self.path(kind));
+        let slot = || self.files.slot(&self.path(kind));
         let floor = lock(index).floor(|entry| limit.admits(entry), slot);
         match floor {
             Floor::Known(found) => Ok(found),
