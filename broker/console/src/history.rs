@@ -154,7 +154,8 @@ impl Track {
 #[derive(Debug, Default)]
 pub(crate) struct History {
     all: Track,
-    topics: BTreeMap<Arc<str>, Track>,
+    /// The tracks are boxed, because the nodes of the map are half empty.
+    topics: BTreeMap<Arc<str>, Box<Track>>,
     /// The sum of the topics' last counts.
     sum: Counts,
     /// The topics whose counts have changed in the last sample.
@@ -199,7 +200,7 @@ impl History {
             track.sample(counts, seconds);
         } else if counts != before {
             // Start from the current counts, because it is unknown when the earlier traffic occurred.
-            self.topics.insert(Arc::clone(name), Track::begin(counts));
+            self.topics.insert(Arc::clone(name), Box::new(Track::begin(counts)));
         }
         if counts != before {
             self.moving.insert(Arc::clone(name));
@@ -246,7 +247,7 @@ impl History {
 
     /// Returns the track of a topic, if it had any traffic.
     pub(crate) fn topic(&self, name: &str) -> Option<&Track> {
-        self.topics.get(name)
+        self.topics.get(name).map(Box::as_ref)
     }
 }
 
