@@ -262,6 +262,19 @@ fn a_divergence_is_repeated_until_the_consumer_reacts() {
     assert!(session.name(at(0, 1).with_last_fetched_epoch(0)).is_empty());
 }
 
+/// A follower ignores the offsets in a diverging response. Only followers send a log start offset.
+#[test]
+fn the_high_watermark_is_repeated_after_a_follower_has_truncated() {
+    let broker = start(1);
+    let mut session = Session::of(&broker, 1);
+    write(&broker, 0, b"x");
+    let ending_at = |offset| at(0, offset).with_last_fetched_epoch(0).with_log_start_offset(0);
+    assert_eq!(session.name(ending_at(5))[0].diverging_epoch.end_offset, 1);
+    let repeated = session.name(ending_at(1));
+    assert_eq!(Vec::from_iter(repeated.iter().map(|it| it.high_watermark)), [1]);
+    assert!(session.poll().is_empty());
+}
+
 #[test]
 fn the_end_of_a_transaction_releases_its_records() {
     let broker = start(1);

@@ -175,8 +175,9 @@ impl Session {
         let place = self.partitions.entry(key);
         let slot = place.index();
         let entry = place.or_insert_with(|| Entry::new(wanted, since));
-        // Resend the state in a new leader epoch: a follower ignores responses to fetches from an earlier one.
-        if entry.wanted.leader_epoch != wanted.leader_epoch {
+        // Resend the state in a new leader epoch, and after a truncation: a follower ignores the responses to its earlier fetches.
+        let has_truncated = wanted.start.is_some() && wanted.from < entry.wanted.from;
+        if has_truncated || entry.wanted.leader_epoch != wanted.leader_epoch {
             (entry.sent, entry.since) = (None, since);
         }
         entry.wanted = wanted;
