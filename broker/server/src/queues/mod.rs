@@ -63,6 +63,11 @@ impl Shares {
         self.partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
     }
 
+    /// Wakes the tasks of all share-partitions. Call it after new settings of the broker are in force, which is later than their metadata.
+    pub(crate) fn follow_broker_settings(&self) {
+        self.partitions.lock().all().for_each(|share| share.outdated.notify_one());
+    }
+
     /// Wakes the tasks of the share-partitions that a change of the metadata concerns.
     fn follow_metadata(&self, old: &Image, new: &Image) {
         if self.partitions.lock().is_empty() {

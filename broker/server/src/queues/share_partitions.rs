@@ -54,9 +54,9 @@ impl<T> SharePartitions<T> {
         }
     }
 
-    /// Returns those whose leader or settings may have changed. One may appear twice.
+    /// Returns those whose leader, features or group's settings may have changed. One may appear twice.
     pub(super) fn concerned_by<'a>(&'a self, diff: &'a Diff) -> Vec<&'a T> {
-        if diff.features || diff.configs.iter().any(|it| it.kind == ResourceKind::Broker) {
+        if diff.features {
             return self.all().collect();
         }
         let groups = diff.configs.iter().filter(|it| it.kind == ResourceKind::Group);
@@ -107,6 +107,6 @@ mod tests {
         assert_eq!(concerned(topic(TopicDiff::Removed { name: name(), id: id(3) })), [(3, 1)]);
         assert!(concerned(topic(TopicDiff::Added { name: name(), id: id(101) })).is_empty());
         assert_eq!(concerned(config(ConfigResource::group("g1"))), [(1, 0), (1, 1)]);
-        assert_eq!(concerned(config(ConfigResource::all_brokers())).len(), 199);
+        assert_eq!(concerned(Diff { features: true, ..Diff::default() }).len(), 199);
     }
 }
