@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use engine::share::{Cause, GivenUp, Reply, Request, Tally, Window};
 use protocol::messages::share_state::StateChange;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
 use super::partition::{SharePartition, State};
@@ -14,7 +14,7 @@ use crate::Broker;
 use crate::telemetry::Choice;
 use crate::telemetry::choices::{AbandonReason, Acknowledgement};
 
-/// The interval at which a quiet window checks that its state has not been reset or deleted.
+/// The interval at which a window checks that its state has not been reset or deleted, unless it rests.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory budget that is used up.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -113,17 +113,21 @@ impl Driver {
             if is_stale && !self.follow_metadata() {
                 return;
             }
-            let wake_at = self.pass_time().map_or(review_at, |at| at.min(review_at));
+            let due_at = self.pass_time();
             if share.close_if_idle() {
                 return;
             }
+            let rests = due_at.is_none() && share.with(|state| state.is_resting());
+            let wake_at = due_at.map_or(review_at, |at| at.min(review_at));
             is_stale = tokio::select! {
                 biased;
                 () = share.outdated.notified() => true,
-                _ = timeout_at(wake_at, changed.changed()) => false,
+                _ = changed.changed() => false,
+                () = sleep_until(wake_at), if !rests => false,
             };
+            // A review that fell due during a rest follows the event that ends it.
             if Instant::now() >= review_at {
-                share.with(State::want_round);
+                share.with(State::review);
                 (review_at, is_stale) = (Instant::now() + REVIEW_INTERVAL, true);
             }
         }

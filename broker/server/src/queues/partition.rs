@@ -83,6 +83,8 @@ pub(crate) struct State {
     /// The last round that a request waits for.
     round_wanted: u64,
     sessions: usize,
+    /// True if a fetch has been in the queue since the last review.
+    is_fetched: bool,
     is_closed: bool,
     queue: VecDeque<Arc<Bell>>,
     /// The offset at which the next fetch should read, as the first one in the queue was last told.
@@ -108,6 +110,17 @@ impl State {
     pub(crate) fn want_round(&mut self) -> u64 {
         self.round_wanted = self.next_round();
         self.round_wanted
+    }
+
+    /// Returns whether no member fetches and nothing is pending, so that nobody would notice a reset of the stored state.
+    pub(super) fn is_resting(&self) -> bool {
+        !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
+    }
+
+    /// Asks for a round that checks whether the stored state has been reset or deleted.
+    pub(super) fn review(&mut self) {
+        self.is_fetched = self.is_awaited();
+        self.want_round();
     }
 
     /// Begins a round if the window has changed or a request waits for one. Returns its number, and the changes to write.
@@ -136,6 +149,7 @@ impl State {
         is_new: bool,
         may_overtake: bool,
     ) -> Option<i64> {
+        self.is_fetched = true;
         self.queue.extend(is_new.then(|| Arc::clone(bell)));
         let is_first = self.queue.front().is_some_and(|first| Arc::ptr_eq(first, bell));
         let wanted = (is_first || may_overtake).then(|| self.wanted_offset())?;
@@ -209,6 +223,7 @@ impl SharePartition {
             rounds_begun: 0,
             round_wanted: 0,
             sessions: 0,
+            is_fetched: false,
             is_closed: false,
             queue: VecDeque::new(),
             wanted: None,
@@ -252,7 +267,8 @@ impl SharePartition {
     pub(crate) fn with<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state.lock();
         let work_for_task = |state: &State| {
-            (state.window.as_ref().map(Window::version), state.round_wanted, state.sessions)
+            let version = state.window.as_ref().map(Window::version);
+            (version, state.round_wanted, state.sessions, state.is_fetched)
         };
         let before = work_for_task(&state);
         let result = work(&mut state);
