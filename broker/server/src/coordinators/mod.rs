@@ -38,6 +38,7 @@ use self::producer_ids::ProducerIds;
 use self::share_states::ShareStates;
 use self::transactions::Transactions;
 use crate::Broker;
+use crate::scheduling::work_queue::WorkQueue;
 
 /// The part of a broker that coordinates groups and transactions.
 #[derive(Debug)]
@@ -49,6 +50,8 @@ pub(crate) struct Coordinators {
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
     pub(crate) config_shares: ConfigShares,
+    /// Matches the patterns of consumers against the topics.
+    pub(crate) pattern_searches: WorkQueue,
     backlogs: Mutex<Backlogs>,
     measured_backlogs: Cached<Vec<Backlog>>,
 }
@@ -56,6 +59,7 @@ pub(crate) struct Coordinators {
 impl Coordinators {
     pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
         let controller = Arc::clone(&services.controller);
+        let pattern_searches = WorkQueue::new(&services.workers, usize::MAX);
         // Group and share coordinators only send replies.
         let (groups, _) = Groups::new(services.clone(), group_config(config));
         let updates_max = config.queues.snapshot_update_records_per_snapshot;
@@ -70,6 +74,7 @@ impl Coordinators {
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
             config_shares: ConfigShares::default(),
+            pattern_searches,
             backlogs: Mutex::default(),
             measured_backlogs: Cached::default(),
         }

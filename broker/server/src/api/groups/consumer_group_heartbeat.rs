@@ -22,7 +22,6 @@ use crate::access::permissions::Permissions;
 use crate::api::pattern;
 use crate::api::prelude::*;
 use crate::scheduling::Tenant;
-use crate::scheduling::blocking::step_aside;
 
 impl Api for ConsumerGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -43,29 +42,51 @@ impl Api for ConsumerGroupHeartbeatRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupHeartbeatResponse> {
-        let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
-        let settings = broker.resolve_group(&broker.image(), &request.group_id);
-        let interval = settings.consumer_heartbeat_interval;
-        let heartbeat = match heartbeat(&call, &permissions, &request, &settings) {
+        let settings = call.broker.resolve_group(&call.broker.image(), &request.group_id);
+        let mut heartbeat = match heartbeat(&call, &request, &settings) {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
-        let tenant = call.peer.tenant();
-        let pending = broker.call_group(&tenant, heartbeat.clone());
+        let interval = settings.consumer_heartbeat_interval;
+        let member = Member {
+            broker: Arc::clone(call.broker),
+            tenant: call.peer.tenant(),
+            permissions: call.permissions.clone(),
+        };
+        let Some(pattern) = heartbeat.pattern.clone().flatten() else {
+            return member.send(heartbeat, interval);
+        };
+        Stage::Running(Box::pin(async move {
+            match member.resolve_pattern(PatternSearch::new(pattern), &heartbeat.image).await {
+                Ok(matched) => heartbeat.matched = Some(matched),
+                Err(refused) => return Stage::Ready(refusal(&refused)),
+            }
+            member.send(heartbeat, interval)
+        }))
+    }
+}
+
+/// The sender of a heartbeat.
+struct Member {
+    broker: Arc<Broker>,
+    tenant: Tenant,
+    permissions: Permissions,
+}
+
+impl Member {
+    /// Passes the heartbeat to the coordinator.
+    fn send(
+        self,
+        heartbeat: ConsumerHeartbeat,
+        interval: Duration,
+    ) -> Stage<ConsumerGroupHeartbeatResponse> {
+        let pending = self.broker.call_group(&self.tenant, heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = pending.await;
             if let Ok(first_reply) = &reply
                 && let Some(pattern) = &first_reply.stale_pattern
             {
-                reply = retry_with_pattern(
-                    &broker,
-                    &tenant,
-                    &permissions,
-                    heartbeat,
-                    first_reply,
-                    pattern,
-                )
-                .await;
+                reply = self.retry_with_pattern(heartbeat, first_reply, pattern).await;
             }
             match reply {
                 Ok(reply) => response(reply, interval),
@@ -73,34 +94,50 @@ impl Api for ConsumerGroupHeartbeatRequest {
             }
         })
     }
-}
 
-/// Repeats the heartbeat, with the pattern resolved against the current topics.
-async fn retry_with_pattern(
-    broker: &Broker,
-    tenant: &Tenant,
-    permissions: &Permissions,
-    heartbeat: ConsumerHeartbeat,
-    first_reply: &ConsumerHeartbeatReply,
-    pattern: &PatternSearch,
-) -> Result<ConsumerHeartbeatReply, ApiError> {
-    let matched = resolve_pattern(pattern, &heartbeat.image, permissions)?;
-    let heartbeat =
-        ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
-    let reply = match broker.call_group(tenant, heartbeat).await {
-        // The new topics find no room. The member keeps its old ones, and its next heartbeat tries again.
-        Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {
-            return Ok(first_reply.clone());
-        }
-        reply => reply?,
-    };
-    let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
-    Ok(ConsumerHeartbeatReply { assigned, ..reply })
+    /// Repeats the heartbeat, with the pattern resolved against the current topics.
+    async fn retry_with_pattern(
+        &self,
+        heartbeat: ConsumerHeartbeat,
+        first_reply: &ConsumerHeartbeatReply,
+        pattern: &PatternSearch,
+    ) -> Result<ConsumerHeartbeatReply, ApiError> {
+        let matched = self.resolve_pattern(pattern.clone(), &heartbeat.image).await?;
+        let heartbeat =
+            ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
+        let reply = match self.broker.call_group(&self.tenant, heartbeat).await {
+            // The new topics find no room. The member keeps its old ones, and its next heartbeat tries again.
+            Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {
+                return Ok(first_reply.clone());
+            }
+            reply => reply?,
+        };
+        let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
+        Ok(ConsumerHeartbeatReply { assigned, ..reply })
+    }
+
+    /// Returns the topics that match a pattern. The client chooses the pattern and the names, so the search waits for its tenant's turn.
+    async fn resolve_pattern(
+        &self,
+        search: PatternSearch,
+        image: &Arc<Image>,
+    ) -> Result<PatternMatch, ApiError> {
+        let (image, permissions) = (Arc::clone(image), self.permissions.clone());
+        let job = move || -> Result<PatternMatch, ApiError> {
+            let regex = pattern::whole(&search.pattern)
+                .map_err(|message| ApiError::new(ErrorCode::InvalidRegularExpression, message))?;
+            Ok(search.run(&image, |name| {
+                !name.is_internal()
+                    && permissions.may_see(Operation::Describe, ResourceType::Topic, name)
+                    && regex.is_match(name)
+            }))
+        };
+        self.broker.coordinators.pattern_searches.run(&self.tenant, job).await
+    }
 }
 
 fn heartbeat(
     call: &Call<'_>,
-    permissions: &Permissions,
     request: &ConsumerGroupHeartbeatRequest,
     settings: &GroupSettings,
 ) -> Result<ConsumerHeartbeat, ApiError> {
@@ -119,10 +156,6 @@ fn heartbeat(
     };
     let pattern = request.subscribed_topic_regex.as_ref();
     let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
-    let resolve = |pattern: &Arc<str>| {
-        resolve_pattern(&PatternSearch::new(Arc::clone(pattern)), &image, permissions)
-    };
-    let matched = pattern.as_ref().and_then(Option::as_ref).map(resolve).transpose()?;
     let group: GroupId = copied(&request.group_id);
     let member_id = match request.member_id.is_empty() {
         // Only in version 0 may the broker choose the id (KIP-1082).
@@ -144,7 +177,7 @@ fn heartbeat(
             .then(|| duration(request.rebalance_timeout_ms)),
         topics: topics.map(named),
         pattern,
-        matched,
+        matched: None,
         assignor: request.server_assignor.as_ref().map(copied),
         owned: request.topic_partitions.as_ref().map(|topics| {
             let places = topics.iter().flat_map(|topic| {
@@ -159,23 +192,6 @@ fn heartbeat(
         classic: None,
         group,
     })
-}
-
-/// Returns the topics that match a pattern.
-fn resolve_pattern(
-    search: &PatternSearch,
-    image: &Image,
-    permissions: &Permissions,
-) -> Result<PatternMatch, ApiError> {
-    let regex = pattern::whole(&search.pattern)
-        .map_err(|message| ApiError::new(ErrorCode::InvalidRegularExpression, message))?;
-    let is_match = |name: &TopicName| {
-        !name.is_internal()
-            && permissions.may_see(Operation::Describe, ResourceType::Topic, name)
-            && regex.is_match(name)
-    };
-    // The client chooses the pattern and the names, so this must not hold up a network thread.
-    Ok(step_aside(|| search.run(image, is_match)))
 }
 
 fn refusal(refused: &ApiError) -> ConsumerGroupHeartbeatResponse {
