@@ -9,11 +9,11 @@ from . import probes, requests
 from .dimension import RECORD, Dimension
 
 
-def create_written(state, topics):
+def create_written(state, topics, acks=1):
     """Creates topics, and writes one record to each, which shows that its log is open."""
     requests.create_topics(state.connection, topics)
     for topic in topics:
-        requests.patiently(lambda: requests.produce(state.connection, topic, [RECORD]))
+        requests.patiently(lambda: requests.produce(state.connection, topic, [RECORD], acks))
 
 
 def set_retention(state):
@@ -21,7 +21,8 @@ def set_retention(state):
     requests.set_broker_key(state.connection, "log.retention.ms", time.time_ns() // 1_000_000)
 
 
-create_topic = probes.change("create one more topic", lambda state: create_written(state, [new_name()]))
+# With acks=1, the journal's block of 4 KB would fall into some samples and not into others.
+create_topic = probes.change("create one more topic", lambda state: create_written(state, [new_name()], acks=-1))
 
 
 class Topics(Dimension):
