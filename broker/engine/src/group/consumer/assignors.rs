@@ -7,7 +7,9 @@
 //!
 //! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic over the members.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use protocol::ids::{PartitionIndex, TopicId};
@@ -59,7 +61,7 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
     let candidates: usize = topics_by_subscribers.iter().map(|(members, _)| members.len()).sum();
     let partitions: usize = topic_racks.values().map(Vec::len).sum();
     let passes = (VISITS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
-    // Members with the most partitions donate first, which avoids needless moves, but may move only a few partitions in each pass.
+    // Members with the most partitions donate first, which avoids needless moves. If they have different topics, a pass moves few.
     for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
         for _ in 0..passes {
             let mut has_moved = false;
@@ -202,8 +204,9 @@ impl<'a> Balancer<'a> {
         }
         let mut partitions: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
         if from != Donors::None {
-            // A member that gives partitions away keeps the first ones, as in Kafka.
-            partitions.reverse();
+            // In this order the donors take turns, so one pass levels them.
+            let loads = self.loads_at_donation(topic);
+            partitions.sort_by_cached_key(|(index, _)| Reverse((loads.get(index), *index)));
         }
         let mut has_moved = false;
         for (index, racks) in partitions {
@@ -215,9 +218,20 @@ impl<'a> Balancer<'a> {
         has_moved
     }
 
+    /// Returns for each partition of a topic how many partitions its owner would have when it gives this one away. An owner keeps its
+    /// first ones, as in Kafka.
+    fn loads_at_donation(&self, topic: TopicId) -> BTreeMap<PartitionIndex, usize> {
+        let mut left = BTreeMap::new();
+        let loads = self.owners.range(partitions_of(topic)).rev().map(|((_, index), owner)| {
+            let load = left.entry(*owner).or_insert_with(|| self.shares[*owner].len());
+            *load -= 1;
+            (*index, *load + 1)
+        });
+        loads.collect()
+    }
+
     fn owners_of(&self, topic: TopicId) -> Vec<usize> {
-        let all = (topic, PartitionIndex(0))..=(topic, PartitionIndex(i32::MAX));
-        self.owners.range(all).map(|(_, owner)| *owner).collect()
+        self.owners.range(partitions_of(topic)).map(|(_, owner)| *owner).collect()
     }
 
     fn settle(
@@ -262,6 +276,10 @@ impl<'a> Balancer<'a> {
         let near = least_loaded.clone().take(NEAR_SEARCH_MAX).find(|(.., at)| is_near(*at));
         near.or_else(|| least_loaded.next()).expect("the topic has a subscriber").2
     }
+}
+
+fn partitions_of(topic: TopicId) -> RangeInclusive<TopicIdPartition> {
+    (topic, PartitionIndex(0))..=(topic, PartitionIndex(i32::MAX))
 }
 
 fn range(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
@@ -339,6 +357,24 @@ mod tests {
         let after = run_assignor(uniform, &[1, 1, 1], &racks, &before);
         let sizes = Vec::from_iter(after.iter().map(PartitionSet::len));
         assert_eq!(sizes, [16_000; 3]);
+    }
+
+    #[test]
+    fn one_pass_levels_members_with_long_ranges() {
+        let racks = vec![BTreeSet::new(); 600];
+        let shares = run_assignor(range, &[1, 1, 0], &[(topic(0), racks.clone())].into(), &[]);
+        let (id, topics) = (MemberId::new("member"), BTreeSet::from([topic(0)]));
+        let subscribers = [(); 3].map(|()| Subscriber {
+            id: &id,
+            instance_id: None,
+            rack: None,
+            topics: &topics,
+            before: None,
+        });
+        let mut balancer = Balancer::of(&subscribers, shares);
+        balancer.set_candidates(&[0, 1, 2]);
+        balancer.assign_topic(topic(0), &racks, Donors::MostLoaded);
+        assert_eq!(balancer.extremes(), (200, 200));
     }
 
     /// Regression: each topic visited each member.
