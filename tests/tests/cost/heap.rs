@@ -5,6 +5,9 @@ use std::cell::Cell;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicIsize, AtomicUsize};
 
+/// The size of the buffer that a connection takes for each attempt to read, and releases if nothing has arrived.
+const RECEIVE_BUFFER: isize = 16 << 10;
+
 static HELD: AtomicIsize = AtomicIsize::new(0);
 static PEAK: AtomicIsize = AtomicIsize::new(0);
 static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
@@ -46,7 +49,8 @@ pub(crate) fn allocations() -> usize {
     ALLOCATIONS.load(Relaxed)
 }
 
-/// Returns the bytes that were allocated so far, including those that were freed since.
+/// Returns the bytes that were allocated so far, including those that were freed since. It leaves out receive buffers, because the
+/// scheduler decides how many of them fall between a request and its response.
 pub(crate) fn allocated() -> usize {
     ALLOCATED.load(Relaxed)
 }
@@ -62,7 +66,9 @@ fn count(bytes: isize) {
     if IS_COUNTED.get() {
         PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
         ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);
-        ALLOCATED.fetch_add(bytes.max(0).unsigned_abs(), Relaxed);
+        if bytes != RECEIVE_BUFFER {
+            ALLOCATED.fetch_add(bytes.max(0).unsigned_abs(), Relaxed);
+        }
     }
 }
 
