@@ -37,14 +37,14 @@ def cpu_clock(pid):
     return ~pid << 3 | 2
 
 
-def checkpointers(pid):
-    """Returns the status of each checkpointer thread of a process, by its id. Kafka has none."""
+def syncers(pid):
+    """Returns the status of each checkpointer and segment flusher of a process, by its id. Kafka has none."""
     found = {}
     for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
         # Other threads may end meanwhile.
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             status = dict(line.split(":", 1) for line in (task / "status").read_text().splitlines())
-            if "checkpointer" in status["Name"]:
+            if "checkpointer" in status["Name"] or "flusher" in status["Name"]:
                 found[task.name] = status["State"].split()[0], int(status["voluntary_ctxt_switches"])
     return found
 
@@ -88,24 +88,25 @@ class Meter:
         while self.rate(fixed(0.2, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
             pass
 
-    def is_checkpointing(self):
-        """Returns whether a checkpointer runs within a second. It wakes ten times a second until its journal is idle.
+    def is_syncing(self):
+        """Returns whether a checkpointer or a segment flusher runs within a second.
 
+        A checkpointer wakes ten times a second until its journal is idle. New segments bypass the journal, and go to the flushers.
         The bytes written would not tell: a sync adds none, and an idle broker writes some every five seconds.
         """
 
         def threads():
-            return [thread for node in self.nodes for thread in sorted(checkpointers(node.process.pid).items())]
+            return [thread for node in self.nodes for thread in sorted(syncers(node.process.pid).items())]
 
         before = threads()
         time.sleep(1)
         return threads() != before or any(state != "S" for _, (state, _) in before)
 
-    def await_checkpoints(self, limit=300):
-        """Waits until the checkpointers rest, but no longer than `limit` seconds. Returns whether they had work."""
+    def await_syncs(self, limit=300):
+        """Waits until those threads rest, but no longer than `limit` seconds. Returns whether they had work."""
         end = time.monotonic() + fixed(limit, 0)
         had_work = False
-        while time.monotonic() < end and self.is_checkpointing():
+        while time.monotonic() < end and self.is_syncing():
             had_work = True
         return had_work
 

@@ -11,12 +11,12 @@ from .meter import typical
 def idle(state):
     """Measures brokers without work. A full run waits long enough to include the tasks that run every 30 seconds.
 
-    The syncs and deletions that follow the growth are not idle work. If a checkpointer is still syncing after the first
+    The syncs and deletions that follow the growth are not idle work. If a checkpointer or a flusher is busy after the first
     pause, the probe waits until it rests, and pauses again, so that the logs can close their files. This hides no periodic
     task: the wait has a limit, ignores all other threads, and nothing is subtracted from the measurement.
     """
     time.sleep(scaled(30, 0))
-    if state.meter.await_checkpoints():
+    if state.meter.await_syncs():
         time.sleep(scaled(30, 0))
     rate = state.meter.rate(scaled(30, 0.2))
     return {"idle, CPU ms/s": rate.cpu * 1e3, "idle, KB/s read": rate.read / 1e3}
