@@ -24,7 +24,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::checkpoints::recovery_points;
 use super::decisions::broken_rule;
-use super::history::{Event, Mark};
+use super::history::Event;
 use super::plan::JOURNAL;
 use super::promised::{Promise, Promised, markers};
 use super::replicas::out_of_sync;
@@ -94,17 +94,11 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Registers a record that was acknowledged with `acks=all`. Its topic may delete it after `until`.
-    pub(super) fn promise(
-        &self,
-        partition: &TopicPartition,
-        offset: Offset,
-        mark: Mark,
-        until: Option<Duration>,
-    ) {
+    /// Registers a record that was acknowledged with `acks=all`.
+    pub(super) fn promise(&self, partition: &TopicPartition, offset: Offset, promise: Promise) {
         let mut state = self.state.lock();
         let watched = state.partitions.entry(partition.clone()).or_default();
-        watched.promised.records.insert(offset, Promise { mark, until });
+        watched.promised.require(offset, promise);
         watched.complete.clear();
         self.changed.notify_one();
     }
@@ -153,9 +147,9 @@ impl Durability {
     }
 
     /// Stops requiring the records before `offset` to survive, because a client has asked to delete them.
-    pub(super) fn release(&self, partition: &TopicPartition, offset: Offset) {
+    pub(super) fn release(&self, partition: &TopicPartition, offset: Offset, now: Duration) {
         if let Some(Watched { promised, .. }) = self.state.lock().partitions.get_mut(partition) {
-            promised.records = promised.records.split_off(&offset);
+            promised.release(offset, now);
         }
     }
 

@@ -19,17 +19,38 @@ pub(super) struct Promised {
     pub(super) commit: Option<Offset>,
     /// The transactions that their coordinator has completed, by producer and start time. Each must have a marker in this partition.
     pub(super) markers: BTreeMap<ProducerId, BTreeSet<TimestampMs>>,
+    /// The requests to delete records, each with its time and the first offset that it keeps.
+    releases: Vec<(Duration, Offset)>,
 }
 
 /// The promise to keep a record.
 #[derive(Clone, Copy)]
 pub(super) struct Promise {
     pub(super) mark: Mark,
+    /// The time at which the writer sent the record.
+    pub(super) sent: Duration,
     /// The time from which retention may delete the record, if any.
     pub(super) until: Option<Duration>,
 }
 
 impl Promised {
+    /// Requires an acknowledged record, unless a client has asked to delete it since it was sent.
+    /// The acknowledgement of a retry can arrive long after those of later records.
+    pub(super) fn require(&mut self, offset: Offset, promise: Promise) {
+        let is_released =
+            self.releases.iter().any(|(asked, start)| promise.sent <= *asked && offset < *start);
+        if !is_released {
+            self.records.insert(offset, promise);
+        }
+    }
+
+    /// Stops requiring the records before `start` that have been sent by now. Later records can get
+    /// the same offsets after an unclean election, and must survive.
+    pub(super) fn release(&mut self, start: Offset, now: Duration) {
+        self.records = self.records.split_off(&start);
+        self.releases.push((now, start));
+    }
+
     /// Describes the first promised record, commit or marker that is missing from a replica.
     pub(super) fn missing_in(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
         let record = self.missing_record(log, of);
@@ -96,4 +117,42 @@ pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, Timest
         }
     }
     markers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ASKED: Duration = Duration::from_secs(10);
+    const EARLIER: Duration = Duration::from_secs(9);
+    const LATER: Duration = Duration::from_secs(11);
+
+    fn acknowledge(promised: &mut Promised, offset: i64, sent: Duration) {
+        let mark = Mark { writer: 0, number: 0 };
+        promised.require(Offset(offset), Promise { mark, sent, until: None });
+    }
+
+    fn required(promised: &Promised) -> Vec<i64> {
+        promised.records.keys().map(|offset| offset.get()).collect()
+    }
+
+    #[test]
+    fn a_deletion_releases_the_same_records_whenever_they_are_acknowledged() {
+        for prompt in 0..=4 {
+            let mut promised = Promised::default();
+            (0..prompt).for_each(|offset| acknowledge(&mut promised, offset, EARLIER));
+            promised.release(Offset(2), ASKED);
+            promised.release(Offset(1), LATER);
+            (prompt..4).for_each(|offset| acknowledge(&mut promised, offset, EARLIER));
+            assert_eq!(required(&promised), [2, 3], "{prompt} were acknowledged before it");
+        }
+    }
+
+    #[test]
+    fn a_deletion_releases_no_record_that_is_sent_after_it() {
+        let mut promised = Promised::default();
+        promised.release(Offset(2), ASKED);
+        acknowledge(&mut promised, 0, LATER);
+        assert_eq!(required(&promised), [0]);
+    }
 }

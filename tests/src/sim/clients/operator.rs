@@ -245,7 +245,7 @@ impl Operator {
         for of in self.some_partitions().into_iter().filter(|of| &*of.topic == JOURNAL) {
             if let Some(end) = self.world.durability.end(&of) {
                 let offset = Offset(self.rng.random_range(0..=end.get()));
-                self.world.durability.release(&of, offset);
+                self.world.durability.release(&of, offset, self.world.history.now());
                 before.insert(of, Some(offset));
             }
         }

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::sim::history::{Event, Mark};
 use crate::sim::plan::{Promise, WriterPlan};
+use crate::sim::promised;
 use crate::sim::world::World;
 
 /// Writes until the deadline, and waits until every record is acknowledged or has failed.
@@ -40,7 +41,9 @@ pub(in crate::sim) async fn write_while(
             let value = mark.to_value(rng.random_range(0..=plan.padding));
             let record = Record::new(topic.clone(), value).key(mark.key().to_string());
             world.note(Event::Sent(mark));
-            let until = plan.retention.map(|retention| world.history.now() + retention);
+            let sent = world.history.now();
+            let until = plan.retention.map(|retention| sent + retention);
+            let promise = promised::Promise { mark, sent, until };
             match producer.send(record).await {
                 Ok(delivery) => {
                     let world = world.clone();
@@ -48,7 +51,7 @@ pub(in crate::sim) async fn write_while(
                         world.note(match delivery.await {
                             Ok(Delivered { partition, offset, .. }) => {
                                 if let Some(offset) = offset.filter(|_| is_safe) {
-                                    world.durability.promise(&partition, offset, mark, until);
+                                    world.durability.promise(&partition, offset, promise);
                                 }
                                 Event::Acknowledged { mark, partition, offset }
                             }
