@@ -69,6 +69,8 @@ struct Search {
     views: Vec<View>,
     from: Offset,
     limits: ReadLimits,
+    /// An upper bound for the size of all data from `from` to `up_to`. `None` if that data is old or damaged.
+    tail_len: Option<u64>,
 }
 
 /// The maximum number of segments that a search looks through.
@@ -101,14 +103,25 @@ impl Log {
                 Ok(Found::At(located)) => return Ok(ReadPlan(Plan::Located(located))),
                 Ok(Found::Nothing) => return Ok(ReadPlan(Plan::Nothing)),
                 Ok(Found::Further) => {}
-                // The blocking search reports the damage.
-                Err(_) => {
+                // The blocking search reports any damage.
+                Err(error) => {
+                    let is_tail =
+                        from >= self.active.base() && matches!(error, WalkError::NotResident);
+                    let tail_len = is_tail.then(|| self.tail_len(&view, from, limits.up_to));
                     let views = self.views_from(from).take(SEGMENTS_SEARCHED).collect();
-                    return Ok(ReadPlan(Plan::Search(Search { views, from, limits })));
+                    return Ok(ReadPlan(Plan::Search(Search { views, from, limits, tail_len })));
                 }
             }
         }
         Ok(ReadPlan(Plan::Nothing))
+    }
+
+    /// Returns an upper bound for the size of the active segment's batches from `from` to `up_to`, without reading them. It is exact
+    /// for the last few batches.
+    fn tail_len(&self, view: &View, from: Offset, up_to: Offset) -> u64 {
+        let start = view.recent.or_else(|| view.indexed_position(from, Access::Resident).ok());
+        let end = self.active.view(view.end, up_to).recent.filter(|_| up_to < view.end);
+        end.unwrap_or(view.size).saturating_sub(start.unwrap_or(0))
     }
 }
 
@@ -121,7 +134,7 @@ impl ReadPlan {
             Plan::Located(located) => located.range.end - located.range.start,
             Plan::Search(search) => {
                 let there = search.views.iter().map(|view| view.size).sum::<u64>();
-                there.min(search.limits.max_bytes as u64)
+                search.tail_len.unwrap_or(there).min(search.limits.max_bytes as u64)
             }
         };
         usize::try_from(bytes).unwrap_or(usize::MAX)
@@ -133,8 +146,10 @@ impl ReadPlan {
         match &self.0 {
             Plan::Nothing => false,
             Plan::Located(located) => located.is_cut,
-            // Data that is not in memory is old, and much more follows it.
-            Plan::Search(_) => true,
+            // Some file systems report even the newest data as not in memory.
+            Plan::Search(search) => {
+                search.tail_len.is_none_or(|len| len > search.limits.max_bytes as u64)
+            }
         }
     }
 

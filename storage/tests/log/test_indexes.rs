@@ -4,7 +4,7 @@ use std::path::Path;
 
 use protocol::ids::{Offset, TimestampMs};
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
-use storage::log::{Log, LogConfig};
+use storage::log::{Log, LogConfig, ReadLimits};
 
 use crate::support::{
     DIR, ages, all, append, batch, flush, mem_disk, open, open_with, opening, read,
@@ -180,4 +180,27 @@ fn a_log_with_a_lost_index_can_be_truncated() {
     for end in (1..37).rev().map(|batch| Offset(3 * batch)) {
         assert_eq!(log.truncate_to(end, |_| Ok(())).expect("truncated"), end);
     }
+}
+
+/// On tmpfs and macOS, no data is known to be resident, and every fetch used to ignore its `min_bytes`.
+#[test]
+fn a_read_near_the_end_knows_its_size_without_resident_data() {
+    let disk = mem_disk();
+    let mut log = open(&disk.any(), LogConfig::default());
+    for time in 0..200 {
+        append(&mut log, batch(&[time], 1_000)).expect("appended");
+    }
+    // Returns whether the read is cut, and by how much the plan overestimates it.
+    let plan = |from, limits| {
+        disk.evict();
+        let plan = log.read(Offset(from), limits).expect("within the log");
+        assert!(plan.try_resident().is_none());
+        let loaded = plan.load().expect("read").concat().len();
+        (plan.is_cut(), plan.bytes_len().checked_sub(loaded).expect("no underestimate"))
+    };
+    assert_eq!(plan(198, all(Offset(200))), (false, 0));
+    assert_eq!(plan(190, all(Offset(195))), (false, 0));
+    let (is_cut, excess) = plan(100, all(Offset(200)));
+    assert!(!is_cut && excess < 10_000, "the index bounds the read: {excess}");
+    assert!(plan(0, ReadLimits { max_bytes: 10_000, ..all(Offset(200)) }).0);
 }
