@@ -77,8 +77,10 @@ impl Reconciler {
                     Ok(mut partition) => {
                         let (old, new) =
                             (partition.log().config(), log_config(&config, &hosted.id, image));
-                        if old.write_caching && !new.write_caching {
-                            // Pending acknowledgements now wait for a sync that they have not requested.
+                        if (old.write_caching && !new.write_caching)
+                            || (!old.wants_flushes() && new.wants_flushes())
+                        {
+                            // Earlier appends now need a sync that they have not requested.
                             self.broker.partitions.flush_queue.note(hosted);
                         }
                         if *old != new {

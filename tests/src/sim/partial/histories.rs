@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use client::admin::{Election, NewTopic};
+use client::admin::{ConfigChange, Election, NewTopic, Resource};
 use client::producer::{Acks, ProducerOptions, Record};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use rand::RngExt;
@@ -80,7 +80,20 @@ async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     sleep(3 * SESSION).await;
     // A power cut does not always lose records, but the controller cannot know that.
     ensure!(stage.partition(&of).leader.is_none(), "the crashed replica leads");
-    return_and_lead(stage, &of).await
+    return_and_lead(stage, &of).await?;
+    flush_when_idle(stage, &of).await
+}
+
+/// Checks that a new `flush.ms` also applies to the records that a topic with `write.caching` already has.
+async fn flush_when_idle(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
+    stage.write(of, (5, 100), PATIENCE).await?;
+    let last = stage.read(of).await?.pop_last().map(|(offset, _)| offset);
+    let change = [("flush.ms".to_owned(), ConfigChange::Set("1".to_owned()))];
+    stage.admin().alter_configs(&Resource::Topic(of.topic.to_string()), &change, false).await?;
+    sleep(Duration::from_secs(5)).await;
+    let synced = SavedLogs::default().read(&stage.world, FIRST, of).0.end();
+    ensure!(synced > last, "an idle partition ignores a new flush.ms");
+    Ok(())
 }
 
 async fn missed_tombstone(stage: &mut Stage, topic: NewTopic) -> Result<()> {
