@@ -10,7 +10,10 @@ use engine::group::{
     GroupId, Input, MemberId, OffsetCommit, Reply, Request,
 };
 use engine::machine::{Effects, Instant, Machine, Now, Ticket};
-use engine::metadata::{Image, PartitionRecord, Record, TopicRecord};
+use engine::metadata::{
+    AclEntry, AclRecord, Image, PartitionRecord, Record, ResourcePattern, TopicRecord,
+};
+use protocol::acl::{Operation, Permission, ResourceType};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 use uuid::Uuid;
 
@@ -237,6 +240,40 @@ fn a_pattern_is_matched_only_against_new_topics() {
         name.starts_with("lo")
     });
     assert_eq!((tested, found), (2, BTreeSet::from([name("logs")])));
+}
+
+#[test]
+fn a_pattern_is_matched_once_more_after_a_change_of_the_acls() {
+    let _shared = PROCESS.read();
+    let mut host = Host::new(1);
+    let join = ConsumerHeartbeat {
+        topics: None,
+        pattern: Some(Some("lo.*".into())),
+        matched: Some(("lo.*".into(), BTreeSet::from([name(TOPIC)]))),
+        ..host.consumer_join(0)
+    };
+    host.call(join.clone().into());
+
+    let entry = AclEntry {
+        principal: "User:ada".into(),
+        host: "*".into(),
+        operation: Operation::All,
+        permission: Permission::Deny,
+    };
+    let pattern = ResourcePattern::literal(ResourceType::Topic, TOPIC);
+    let denial: Record = AclRecord { pattern, entry, is_present: true }.into();
+    let image = Arc::new(join.image.apply(&[denial]));
+    let mut search = |matched| {
+        let again = ConsumerHeartbeat { matched, image: Arc::clone(&image), ..join.clone() };
+        let Some(Reply::ConsumerHeartbeat(Ok(reply))) = host.call(again.into()) else {
+            panic!("the member stays");
+        };
+        reply.stale_pattern
+    };
+    let matched = search(None).expect("the ACLs have changed").run(&image, |_| false);
+    assert!(matched.1.is_empty());
+    assert!(search(Some(matched)).is_none());
+    assert!(search(None).is_none());
 }
 
 #[test]

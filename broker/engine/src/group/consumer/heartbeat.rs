@@ -335,7 +335,7 @@ pub(super) fn check_assignment_steps(
     refuse(ErrorCode::CoordinatorLoadInProgress, message)
 }
 
-/// Returns the member's pattern if topics have changed since it was last evaluated. The caller then evaluates it again,
+/// Returns the member's pattern if topics or ACLs have changed since it was last evaluated. The caller then evaluates it again,
 /// using the member's permissions.
 fn stale_pattern(
     draft: &Draft<'_>,
@@ -345,9 +345,11 @@ fn stale_pattern(
     let pattern = draft.members[&request.member_id].pattern.clone()?;
     let is_matched = request.matched.as_ref().is_some_and(|(matched, _)| *matched == pattern);
     let looked_up = soft_state.and_then(|soft_state| soft_state.patterns.get(&pattern));
-    let has_same_topics =
-        looked_up.is_some_and(|image| image.topics().has_same_topics(request.image.topics()));
-    (!is_matched && !has_same_topics).then(|| {
+    let is_current = looked_up.is_some_and(|image| {
+        image.topics().has_same_topics(request.image.topics())
+            && image.acls() == request.image.acls()
+    });
+    (!is_matched && !is_current).then(|| {
         let found = draft.subscriptions.patterns.get(&pattern).cloned();
         PatternSearch { last: looked_up.cloned().zip(found), pattern }
     })

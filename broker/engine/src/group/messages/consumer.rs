@@ -61,7 +61,7 @@ pub struct ConsumerHeartbeatReply {
     pub epoch: i32,
     /// The partitions to read; `None` if they have not changed since the last response.
     pub assigned: Option<PartitionSet>,
-    /// The member's pattern, if topics have changed since it was last matched. The caller repeats the request with the new matches.
+    /// The member's pattern, if topics or ACLs have changed since its last match. The caller repeats the request with the new matches.
     pub stale_pattern: Option<PatternSearch>,
 }
 

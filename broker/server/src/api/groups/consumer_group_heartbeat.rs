@@ -2,7 +2,7 @@
 //! its assignment (KIP-848).
 //!
 //! A regex subscription selects the non-internal topics whose whole name matches and that the member is authorized to describe.
-//! The regex is resolved here, with the member's permissions, whenever it changes or topics are created or deleted.
+//! The regex is resolved here, with the member's permissions, whenever it or the ACLs change, or topics are created or deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
