@@ -255,3 +255,23 @@ fn a_copy_that_was_shortened_in_the_trash_does_not_lead() {
         assert_eq!(run(&format!("topic consume {topic} -e")).lines().count(), 200, "{topic}");
     }
 }
+
+#[tokio::test]
+async fn damage_to_the_end_of_the_log_start_offsets_is_logged() {
+    const WARNING: &str = "deleted records may be readable again";
+    let mut pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    pipeline.write("logs", 10, 10).await;
+    pipeline.run("topic trim logs --offset 2 -y");
+    pipeline.0.kill();
+    assert!(!pipeline.0.child().output().contains(WARNING));
+    // An appendable checkpoint with an empty first block, and a second one that has lost its end.
+    let name = "log-start-offset-checkpoint";
+    let path = pipeline.0.properties().log_dir().join(name);
+    let checksum = protocol::crc32c::crc32c(&[0; 4]);
+    std::fs::write(path, format!("100\n={checksum:08x}\nlogs 0 2\n=5d")).expect("it is written");
+    pipeline.0.restart().expect("it starts again");
+    let log = pipeline.0.child().output();
+    let warnings = log.lines().filter(|line| line.contains(WARNING) && line.contains(name));
+    assert_eq!(warnings.count(), 1, "{log}");
+}

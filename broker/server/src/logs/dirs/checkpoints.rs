@@ -57,6 +57,14 @@ impl Checkpoints {
         let mut points = CheckpointOffsets::new(Checkpoint::ALL.map(read));
         let starts = points.of(Checkpoint::LogStart);
         let are_starts_intact = start_checksum::matches(dir.disk(), dir.path(), starts);
+        if are_starts_intact == Some(false) {
+            let file = dir.path().join(Checkpoint::LogStart.file_name());
+            tracing::warn!(
+                file = %file.display(),
+                "the log start offsets do not match their checksum, after damage or an interrupted write; deleted records may be \
+                 readable again"
+            );
+        }
         // A simulation has few partitions, and must meet both formats.
         let small_max = if platform.workers.are_simulated() { 1 } else { SMALL_MAX };
         let mut files = ORDER.map(|checkpoint| CheckpointFile::open(dir, checkpoint, small_max));
