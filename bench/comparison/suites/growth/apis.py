@@ -152,6 +152,8 @@ def tour(state):
 
 def every_api(state):
     """Repeats the tour, and returns the median cost of each API."""
+    # The syncs of the new topics would count as the cost of each request.
+    state.meter.await_syncs()
     costs = {}
     end = time.monotonic() + scaled(20, 0)
     tours = 0
