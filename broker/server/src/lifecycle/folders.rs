@@ -25,7 +25,8 @@ use crate::logs::topic::log_config;
 /// The number of batches that may create directories in one log dir at once. One more removes them.
 const CREATORS: usize = 4;
 
-/// A log dir, and whether the tasks are removals. Creations do not wait for those.
+/// A log dir, and whether the tasks are removals. Creations wait for those only on a nearly full disk, which they would
+/// otherwise fill faster than the removals free it.
 type Lane = (LogDirId, bool);
 
 /// The disk tasks in all their stages.
@@ -68,8 +69,11 @@ impl Reconciler {
     /// Starts the tasks of a pass.
     pub(super) fn start_tasks(&mut self) {
         let Folders { busy, queued, running, threads, ended, .. } = &mut self.folders;
-        for (lane @ (log_dir, removes), tasks) in std::mem::take(queued) {
-            let count = if removes { 1 } else { CREATORS };
+        for ((log_dir, removes), tasks) in std::mem::take(queued) {
+            let needs_room = self.broker.partitions.dirs[log_dir].space.is_nearly_full()
+                && tasks.iter().any(|(_, task)| matches!(task, DiskTask::Create(..)));
+            let lane = (log_dir, removes || needs_room);
+            let count = if removes || needs_room { 1 } else { CREATORS };
             let threads = threads.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(count)));
             let place = (log_dir, Arc::clone(threads));
             running.spawn(disk_tasks::run(Arc::clone(&self.broker), place, tasks));

@@ -75,8 +75,13 @@ impl Partitions {
         if self.dirs[log_dir].has_failed() {
             return true;
         }
-        if let Err(error) = guard.save() {
-            warn!(%error, "cannot write the checkpoints of a log dir");
+        let saved = guard.save();
+        let was_failing = guard.set_failing(saved.is_err());
+        if let Err(error) = saved {
+            if !was_failing {
+                let path = self.dirs[log_dir].store.path().display();
+                warn!(log_dir = %path, %error, "cannot write the checkpoints of a log dir");
+            }
             return false;
         }
         if !moved.is_empty() {

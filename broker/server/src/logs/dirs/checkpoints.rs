@@ -39,6 +39,8 @@ pub(super) struct Checkpoints {
     files: Mutex<[CheckpointFile; 4]>,
     /// True if the next checkpoint must visit every log, and replace the files.
     wants_sweep: AtomicBool,
+    /// True if the last checkpoint of the partitions' offsets has failed.
+    is_failing: AtomicBool,
     /// Notified when they should be written early.
     wanted: Notify,
     /// True if the log start offsets matched their checksum at startup. `None` if Kafka or an earlier release has written them.
@@ -79,6 +81,7 @@ impl Checkpoints {
             points: Mutex::new(points),
             files: Mutex::new(files),
             wants_sweep: AtomicBool::new(true),
+            is_failing: AtomicBool::new(false),
             wanted: Notify::new(),
             are_starts_intact,
         }
@@ -147,6 +150,11 @@ impl CheckpointGuard<'_> {
         let needed = files.iter_mut().filter(|file| file.checkpoint() != Checkpoint::Cleaner);
         needed.for_each(CheckpointFile::outdate);
         self.dir.checkpoints.wants_sweep.store(false, Ordering::Relaxed);
+    }
+
+    /// Records whether a checkpoint has failed, and returns whether the previous one had.
+    pub(crate) fn set_failing(&self, is_failing: bool) -> bool {
+        self.dir.checkpoints.is_failing.swap(is_failing, Ordering::Relaxed)
     }
 
     /// Makes every later save leave the files in Kafka's format.

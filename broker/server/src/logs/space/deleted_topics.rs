@@ -82,7 +82,7 @@ impl Partitions {
         self.dirs.trashed().iter().any(|copy| image.trash().restored(copy.log.topic_id).is_some())
     }
 
-    fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
+    pub(super) fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
         let (id, index) = copy.log.key();
         let known = image.topics().by_id(id).and_then(|topic| topic.partition(index));
         let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.services.node_id));

@@ -11,6 +11,7 @@ pub(super) mod expendable;
 mod pressure;
 mod quotas;
 mod reclaim;
+mod remains;
 pub(super) mod removals;
 pub(super) mod retention;
 mod stored;

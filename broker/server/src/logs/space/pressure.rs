@@ -2,8 +2,8 @@
 //!
 //! Regular retention runs first. Then the broker gives up its copies of deleted topics, and after those the oldest segments of the topics
 //! that have opted in with `retention.min.ms`, as far as their leaders agree. It deletes nothing unless that
-//! [helps](Capacity::relief). Space comes free a moment later, so each round counts everything that is still on the disk, and arrives at
-//! the same decisions as the last one.
+//! [helps](Capacity::relief). Space comes free a moment later, so each round counts the [purged logs](Remains) as free, and chooses
+//! the same segments as the last one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::budgets::call;
 use super::deletion::segment_size;
+use super::remains::Remains;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
@@ -64,35 +65,41 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, |_| true));
         };
         partitions.round(retain).await;
-        let Some([bytes, inodes]) = measure() else { continue };
+        let Some(measured) = measure() else { continue };
+        let Ok(remains) = partitions.blocking(move |it| it.remains(log_dir)).await else {
+            continue;
+        };
+        let [bytes, inodes] = remains.after_erasure(measured);
         if inodes.is_short() {
-            free_inodes(partitions, log_dir, inodes).await;
+            free_inodes(partitions, inodes, &remains).await;
         }
         if bytes.is_short() {
-            Box::pin(free_bytes(partitions, log_dir, bytes)).await;
+            Box::pin(free_bytes(partitions, log_dir, bytes, &remains)).await;
         }
     }
 }
 
 /// Gives up deleted topics, beginning with those that have the fewest records for their files.
-async fn free_inodes(partitions: &Partitions, log_dir: LogDirId, inodes: Capacity) {
+async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Remains) {
     let image = partitions.image();
-    let sizes = partitions.holdings(&image, |copy| copy.bytes).into_iter();
-    let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes)));
-    let mut holdings =
-        partitions.holdings(&image, |it| it.inodes * u64::from(it.log_dir == log_dir));
-    holdings.sort_by_key(|(it, inodes)| sizes.get(&it.topic.id).map(|bytes| bytes / inodes));
+    let mut holdings = remains.holdings(&image, |room| room.inodes);
+    holdings.sort_by_key(|(it, inodes)| remains.of(it.topic.id).bytes / inodes);
     let excess = inodes.relief(holdings.iter().map(|(_, inodes)| inodes).sum());
     let why = format!("a disk of broker {} is short of inodes", partitions.services.node_id);
     trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
 }
 
-async fn free_bytes(partitions: &Arc<Partitions>, log_dir: LogDirId, bytes: Capacity) {
+async fn free_bytes(
+    partitions: &Arc<Partitions>,
+    log_dir: LogDirId,
+    bytes: Capacity,
+    remains: &Remains,
+) {
     let limits = report(partitions, log_dir).await;
     let expendable = partitions.blocking(|partitions| partitions.expendable_segments(limits)).await;
     let Ok((limits, logs)) = expendable else { return };
     let image = partitions.image();
-    let holdings = partitions.holdings(&image, |it| it.bytes * u64::from(it.log_dir == log_dir));
+    let holdings = remains.holdings(&image, |room| room.bytes);
     let in_trash: u64 = holdings.iter().map(|(_, bytes)| bytes).sum();
     let in_logs: u64 = logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum();
     let excess = bytes.relief(in_trash + in_logs);

@@ -1,0 +1,111 @@
+//! The room that deleted topics take in a log dir.
+//!
+//! Logs enter and leave the trash one by one, which can take much longer than their creation. A purge that overlooked the logs on their
+//! way in or out would take other topics in their place.
+
+use std::collections::BTreeMap;
+
+use engine::metadata::Image;
+use engine::metadata::eviction::Holding;
+use engine::partition::budget::Capacity;
+use protocol::ids::TopicId;
+use storage::dir::Folder;
+use storage::disk::Disk;
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+
+/// An amount of both resources of a file system.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Room {
+    pub(super) bytes: u64,
+    pub(super) inodes: u64,
+}
+
+/// The logs of deleted topics in a log dir, whether they have reached its trash or not.
+#[derive(Debug, Default)]
+pub(super) struct Remains {
+    /// The room of each topic that a purge would free.
+    kept: BTreeMap<TopicId, Room>,
+    /// The room that comes free without another purge.
+    needless: Room,
+}
+
+impl Remains {
+    fn add(&mut self, id: TopicId, room: Room, is_needed: bool) {
+        let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.needless };
+        sum.bytes += room.bytes;
+        sum.inodes += room.inodes;
+    }
+
+    /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are erased.
+    pub(super) fn after_erasure(&self, [bytes, inodes]: [Capacity; 2]) -> [Capacity; 2] {
+        [(bytes, self.needless.bytes), (inodes, self.needless.inodes)].map(|(it, freed)| Capacity {
+            used: it.used.saturating_sub(freed),
+            free: it.free.saturating_add(freed),
+            ..it
+        })
+    }
+
+    /// Returns the room that a purge of a topic would free.
+    pub(super) fn of(&self, id: TopicId) -> Room {
+        self.kept.get(&id).copied().unwrap_or_default()
+    }
+
+    /// Returns the deleted topics that hold some `amount`, oldest deletion first.
+    pub(super) fn holdings<'a>(
+        &self,
+        image: &'a Image,
+        amount: impl Fn(Room) -> u64,
+    ) -> Vec<Holding<'a>> {
+        let all = image.trash().oldest_first().into_iter();
+        all.map(|it| (it, amount(self.of(it.topic.id)))).filter(|(_, held)| *held > 0).collect()
+    }
+}
+
+impl Partitions {
+    /// Measures the logs of deleted topics in a log dir. Blocks.
+    pub(super) fn remains(&self, log_dir: LogDirId) -> Remains {
+        let image = self.image();
+        let store = &self.dirs[log_dir].store;
+        let retired = Vec::from_iter(self.retired.lock().values().cloned());
+        let mut logs = BTreeMap::new();
+        for hosted in retired.iter().filter(|hosted| hosted.log_dir() == log_dir) {
+            let id = hosted.topic_id;
+            let path = store.path().join(Folder::Partition(hosted.id.clone()).name());
+            let Ok(files) = store.disk().list(&path) else { continue };
+            let infos = files.iter().filter_map(|it| store.disk().info(&path.join(&it.name)).ok());
+            let room = Room { bytes: infos.map(|it| it.len).sum(), inodes: files.len() as u64 + 1 };
+            let is_given_up = image.trash().is_purged(id) || self.has_dropped(&image, id);
+            logs.insert((id, hosted.id.partition), (room, !is_given_up));
+        }
+        // The trash comes second, so that it has the logs that have moved meanwhile.
+        for copy in self.dirs.trashed().iter().filter(|copy| copy.log_dir == log_dir) {
+            let room = Room { bytes: copy.bytes, inodes: copy.inodes };
+            logs.insert(copy.log.key(), (room, self.is_needed(&image, copy)));
+        }
+        let mut remains = Remains::default();
+        for ((id, _), (room, is_needed)) in logs {
+            remains.add(id, room, is_needed);
+        }
+        remains
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
+        let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
+        let room = Room { bytes: 400, inodes: 400 };
+        let relief = |it: &Remains| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
+        let mut remains = Remains::default();
+        remains.add(TopicId::ZERO, room, true);
+        assert_eq!(relief(&remains), [400; 2]);
+        remains.add(TopicId(uuid::Uuid::from_u128(7)), room, false);
+        assert_eq!(relief(&remains), [0; 2]);
+        assert_eq!(remains.of(TopicId::ZERO), room);
+    }
+}
