@@ -56,6 +56,8 @@ class DeletedTopics(Dimension):
             topics = [f"deleted-{number}" for number in chunk]
             create_written(self, topics)
             requests.delete_topics(self.connection, topics)
+        # The logs move into the trash one by one, long after the response.
+        self.meter.await_calm(300, window=3)
 
 
 class Segments(Dimension):

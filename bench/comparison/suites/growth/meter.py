@@ -82,10 +82,10 @@ class Meter:
         used = self.total().minus(before)
         return used.minus(self.idle.times(used.seconds))
 
-    def await_calm(self, limit=120):
+    def await_calm(self, limit=120, window=0.2):
         """Waits for the work that goes on after a response, but no longer than `limit` seconds."""
         end = time.monotonic() + fixed(limit, 0)
-        while self.rate(fixed(0.2, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
+        while self.rate(fixed(window, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
             pass
 
     def is_syncing(self):
