@@ -67,7 +67,7 @@ pub(super) enum Chore {
     Quota,
     /// Releases memory and files, and expires producers.
     Cooling,
-    /// Syncs the records that nobody waits for.
+    /// Syncs the records for which no request has asked for a sync.
     Sync,
     /// Reports the replicas that are in doubt or poisoned. Only a review makes it due.
     Condition,

@@ -3,7 +3,7 @@
 //! No code that changes a partition has to report that. The partition's guard compares the [`Outline`] whenever it has been borrowed
 //! mutably. A partition that is retired, poisoned or stuck on its disk cannot be compared, and releases all subscribers.
 //!
-//! A subscription ends with the first change, so a session that nobody uses costs a busy partition one step.
+//! A subscription ends with the first change, so an unused session costs a busy partition only one step.
 //!
 //! The order of the locks is: session, partition, subscribers, ready list.
 

@@ -112,7 +112,7 @@ impl State {
         self.round_wanted
     }
 
-    /// Returns whether no member fetches and nothing is pending, so that nobody would notice a reset of the stored state.
+    /// Returns whether no member fetches and nothing is pending, so that a reset of the stored state would affect no member.
     pub(super) fn is_resting(&self) -> bool {
         !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
     }
