@@ -1,5 +1,5 @@
 //! ISR candidates: partitions that this broker leads and whose ISR may need to change, because a
-//! follower has caught up, the metadata has changed, or the partition is no longer idle.
+//! follower has caught up, the metadata has changed, or an idle partition has changed.
 
 use std::sync::{Arc, Weak};
 use std::task::{Wake, Waker};

@@ -76,7 +76,7 @@ impl Partitions {
         copies
     }
 
-    /// Returns whether the trash has a log whose topic is no longer deleted.
+    /// Returns whether the trash still has a log of an undeleted topic.
     pub(super) fn has_returning_logs(&self) -> bool {
         let image = self.image();
         self.dirs.trashed().iter().any(|copy| image.trash().restored(copy.log.topic_id).is_some())

@@ -54,7 +54,7 @@ impl FetchContext {
 }
 
 /// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait
-/// ends or when the client disconnects and the fetch is no longer polled.
+/// ends or when the client disconnects.
 #[derive(Default)]
 struct Parked(Vec<(Arc<HostedPartition>, WaiterId)>);
 
