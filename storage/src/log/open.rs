@@ -171,6 +171,7 @@ impl Loader<'_> {
         let Recovered { sealed, active, end, epochs, mut report } = loaded;
         let first = sealed.front().map_or(active.base(), |first| first.segment.base());
         let start = self.opening.log_start_offset.max(first);
+        let active_since = active.began(self.opening.now);
         let mut log = Log {
             files: self.files.clone(),
             dir: self.dir.clone(),
@@ -187,7 +188,7 @@ impl Loader<'_> {
             epochs,
             producers: Producers::new(start.min(end)),
             unsynced: Unsynced::default(),
-            active_since: None,
+            active_since,
             lost: None,
             beyond_repair: Vec::new(),
             suspect: listing.suspects.iter().copied().chain(report.suspect).min(),

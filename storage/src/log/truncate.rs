@@ -162,7 +162,8 @@ impl Log {
         let (found, _) = find_end(&found)?;
         self.active.reset(&found);
         // Reset the age of an empty segment. Otherwise it could be rolled for its age, and the next segment would have the same name.
-        self.active_since = self.active_since.filter(|_| at.position > 0);
+        self.active_since =
+            self.active_since.or(self.active.first_timestamp()).filter(|_| at.position > 0);
         self.forget_from(at.end)
     }
 

@@ -150,6 +150,11 @@ impl Writer {
         self.first_timestamp
     }
 
+    /// Estimates the time of the first append from its timestamp, for a segment that was found on disk. `None` if it is empty.
+    pub(crate) fn began(&self, now: TimestampMs) -> Option<TimestampMs> {
+        self.first_timestamp.map(|first| if first.get() < 0 { now } else { first.min(now) })
+    }
+
     pub(crate) fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
     }

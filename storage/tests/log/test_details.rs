@@ -6,7 +6,9 @@ use protocol::batch::{BatchOptions, TimestampType};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::disk::{Disk, Fault, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
-use storage::log::{AppendError, CloseError, Log, LogConfig, OpenError, ReadError, SyncError};
+use storage::log::{
+    AppendError, CloseError, Log, LogConfig, OpenError, Opening, ReadError, SyncError,
+};
 
 use crate::support::mem_disk;
 use crate::support::{
@@ -341,6 +343,24 @@ fn roll_if_due_seals_an_idle_segment() {
     assert!(!log.roll_if_due(TimestampMs(1000)).expect("no fault"));
     assert!(log.roll_if_due(TimestampMs(1001)).expect("rolled"));
     assert_eq!(log.segments().count(), 2);
+}
+
+/// Regression: a partition that stayed idle after a restart was never compacted.
+#[test]
+fn a_segment_keeps_its_age_when_its_log_is_opened() {
+    let config = LogConfig { segment_ms: 1000, ..LogConfig::default() };
+    // The timestamp of the first record, and the time at which a log that is opened at 700 rolls.
+    for (first, due) in [(200, 1200), (9_000, 1700), (-1, 1700)] {
+        let disk = mem_disk();
+        let mut log = open(&disk.any(), config);
+        append(&mut log, batch(&[first], 10)).expect("appended");
+        let end = log.close().expect("closed");
+        drop(log);
+        let opening = Opening { now: TimestampMs(700), ..opening(true, end) };
+        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening);
+        assert_eq!(log.next_roll(), Some(TimestampMs(due)));
+        assert!(log.roll_if_due(TimestampMs(due + 1)).expect("rolled"));
+    }
 }
 
 #[test]
