@@ -5,7 +5,7 @@ use std::io;
 use protocol::ids::Offset;
 
 use super::{Log, SyncError};
-use crate::disk::{Disk, write_file};
+use crate::disk::{Disk, DiskFile, write_file};
 use crate::producer::snapshot::file_name;
 
 /// The reason why a log was not closed cleanly. The log dir must not be marked as clean.
@@ -45,6 +45,20 @@ impl Log {
         self.save_manifest();
         self.fence();
         Ok(self.offsets.end)
+    }
+
+    /// Syncs the records of a log that could not be [closed](Self::close), and releases preallocated space. This creates no file, so
+    /// it works on a full disk. A recovery rebuilds everything else. This blocks.
+    pub fn close_for_recovery(&mut self) -> Result<(), CloseError> {
+        if self.is_failed() {
+            return Err(CloseError::Fenced);
+        }
+        // A failed sync must not be repeated.
+        self.fence();
+        self.active.trim()?;
+        let sealed = self.unsynced.sealed.iter().filter_map(|(_, file)| file.clone());
+        sealed.chain(self.active.file()).try_for_each(|file| file.sync())?;
+        Ok(self.disk().sync_dir(&self.dir)?)
     }
 
     /// Removes the log and its directory. This blocks.

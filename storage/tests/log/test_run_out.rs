@@ -69,6 +69,28 @@ fn a_flush_without_file_descriptors_can_be_retried() {
     assert_eq!(refused, 3, "the file to trim, the epochs, and the directory");
 }
 
+/// Regression: a topic that was deleted on disks without inodes had no leader after its undelete.
+#[test]
+fn a_log_that_has_no_room_to_close_keeps_its_records_through_a_power_cut() {
+    for seed in 0..20 {
+        let disk = mem_disk();
+        let mut log = open(&disk.any(), small());
+        for time in 0..4 {
+            append(&mut log, batch(&[time], 200)).expect("appended");
+        }
+        disk.inject(Fault::Name, 1);
+        disk.inject(Fault::Open, 1);
+        log.close().expect_err("it needs new files");
+        disk.clear_faults();
+        disk.inject(Fault::Name, 1);
+        log.close_for_recovery().expect("it creates no file");
+        disk.clear_faults();
+        drop(log);
+        disk.crash(seed);
+        assert_eq!(read_all(&open(&disk.any(), small()), Offset::ZERO).len(), 4);
+    }
+}
+
 #[test]
 fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
     let disk = mem_disk();

@@ -9,7 +9,7 @@ use std::path::Path;
 use protocol::ids::{Offset, TimestampMs};
 use storage::compact::Swap;
 use storage::log::{
-    AppendError, Log, LogConfig, LogCopy, OpenError, RelocateError, Removal, Retained,
+    AppendError, CloseError, Log, LogConfig, LogCopy, OpenError, RelocateError, Removal, Retained,
     SegmentSnapshot,
 };
 use storage::producer::Producers;
@@ -33,6 +33,7 @@ impl Upkeep<'_> {
         cool();
         producers_mut() -> &mut Producers;
         release_preallocated() -> io::Result<()>;
+        close_for_recovery() -> Result<(), CloseError>;
         roll_if_due(now: TimestampMs) -> Result<bool, AppendError>;
         roll_if_there_is_room() -> Result<bool, AppendError>;
         delete_before_start() -> Result<Retained, AppendError>;

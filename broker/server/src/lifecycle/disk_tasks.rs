@@ -13,7 +13,7 @@ use tracing::warn;
 use crate::Broker;
 use crate::logs::dirs::LogDirId;
 use crate::logs::dirs::TrashedCopy;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{Closure, HostedPartition};
 
 /// The number of logs that one batch creates in parallel, so that the file system merges their syncs.
 const PARALLEL_CREATIONS: usize = 8;
@@ -154,10 +154,11 @@ fn trash(
         let offset = |get: fn(&Offsets) -> Offset| {
             closed.as_ref().map_or(Offset::ZERO, |(offsets, _)| get(offsets))
         };
+        let is_complete = closed.is_some_and(|(_, closure)| closure != Closure::Incomplete);
         TrashedLog {
             partition: id.clone(),
             topic_id: task.topic_id,
-            complete_at: closed.is_some_and(|(_, is_intact)| is_intact).then_some(task.deleted_at),
+            complete_at: is_complete.then_some(task.deleted_at),
             start: offset(|it| it.start),
             high_watermark: offset(|it| it.high_watermark),
             end: offset(|it| it.flushed),

@@ -78,6 +78,17 @@ pub struct PartitionGuard<'a> {
     checkpointed: [Offset; 3],
 }
 
+/// The state in which a retired partition has left its files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Closure {
+    /// They can be trusted without a recovery.
+    Clean,
+    /// The segments have all records, but there was no room for the other files.
+    Recoverable,
+    /// They may lack records.
+    Incomplete,
+}
+
 /// The strongest use that a guard has had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Access {
@@ -305,13 +316,17 @@ impl HostedPartition {
         self.release_waiters(Patience::Endless);
     }
 
-    /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and whether it was closed
-    /// cleanly and shows no sign of damage.
-    pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, bool)> {
+    /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and the state of its files.
+    pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, Closure)> {
         let partition = self.monitor().lock(&self.partition, Patience::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
-        let is_intact = partition.close().is_ok() && partition.log().suspect_from().is_none();
-        Some((partition.offsets(), is_intact))
+        let closure = match partition.close() {
+            _ if partition.log().suspect_from().is_some() => Closure::Incomplete,
+            Ok(_) => Closure::Clean,
+            Err(_) if partition.log_mut().close_for_recovery().is_ok() => Closure::Recoverable,
+            Err(_) => Closure::Incomplete,
+        };
+        Some((partition.offsets(), closure))
     }
 
     fn release_waiters(&self, patience: Patience) {
