@@ -23,8 +23,11 @@ use crate::logs::following::Source;
 use crate::logs::hosted::HostedPartition;
 use crate::peers::PeerError;
 
-/// The time for which a partition is paused after an error on the leader or on this broker.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The pause of a partition after its first error. Most are brief: the leader has yet to apply the metadata that the follower has.
+const PAUSE_MIN: Duration = Duration::from_millis(10);
+
+/// The pause doubles with each further error, up to this.
+const PAUSE_MAX: Duration = Duration::from_millis(200);
 /// The number of consecutive errors after which a warning is logged. A few are normal while a leader changes.
 const ERRORS_TOLERATED: u32 = 25;
 
@@ -208,7 +211,8 @@ impl Fetcher {
                             false => debug!(%partition, %leader, why, "cannot replicate"),
                         }
                         session.errors.insert(key, errors);
-                        session.pause(key, now + PAUSE);
+                        let pause = PAUSE_MIN.saturating_mul(2_u32.saturating_pow(errors - 1));
+                        session.pause(key, now + pause.min(PAUSE_MAX));
                     }
                 }
             }
