@@ -200,6 +200,27 @@ fn only_a_large_group_waits_for_its_assignment_and_for_at_most_a_second() {
     }
 }
 
+/// Regression: in a share group of 100, the last members got their first records after five seconds.
+#[test]
+fn a_new_member_is_told_when_its_assignment_is_due() {
+    let _shared = PROCESS.read();
+    for (kind, join) in TYPES {
+        let mut host = Host::new(64);
+        (0..40).for_each(|number| host.join(join, number));
+        let retry_in = match host.call(join(host.caller(40), &[TOPIC.into()])) {
+            Some(Reply::ConsumerHeartbeat(Ok(reply))) => reply.retry_in,
+            Some(Reply::ShareHeartbeat(Ok(reply))) => reply.retry_in,
+            Some(Reply::StreamsHeartbeat(Ok(reply))) => reply.retry_in,
+            other => panic!("{kind}: {other:?}"),
+        };
+        let wait = retry_in.expect("the group is large");
+        assert!(wait < Duration::from_millis(100), "{kind}: {wait:?}");
+        host.wait(wait);
+        host.join(join, 40);
+        assert!(host.is_assigned(), "{kind}");
+    }
+}
+
 #[test]
 fn a_member_that_drops_a_topic_does_not_wait_for_the_next_assignment() {
     let _shared = PROCESS.read();

@@ -2,7 +2,7 @@
 //!
 //! An assignment visits the whole group, so one for each join would take quadratic time. A large group therefore waits between two
 //! assignments, and the next one covers all changes since the last (compare KIP-1263). Meanwhile its members move towards the old targets.
-//! The first heartbeat after the wait computes the new ones, so no timer is needed.
+//! The first heartbeat after the wait computes the new ones, so no timer is needed. A member that has just joined is told to send it then.
 
 use std::time::Duration;
 
@@ -18,11 +18,13 @@ const WAIT_PER_MEMBER: Duration = Duration::from_millis(2);
 pub(super) struct Pace(Option<Instant>);
 
 impl Pace {
-    /// Returns whether a group with this number of members may compute its targets now. It never waits longer than `interval`.
-    pub(super) fn allows(self, now: Instant, members: usize, interval: Duration) -> bool {
+    /// Returns the time until a group with this number of members may compute its targets, or `None` if it may now. It never waits
+    /// longer than `interval`.
+    pub(super) fn wait(self, now: Instant, members: usize, interval: Duration) -> Option<Duration> {
         let wait = WAIT_PER_MEMBER.saturating_mul(u32::try_from(members).unwrap_or(u32::MAX));
-        members <= SMALL_MEMBERS_MAX
-            || self.0.is_none_or(|last| now.since(last) >= wait.min(interval))
+        let left = wait.min(interval).saturating_sub(now.since(self.0?));
+        // Clients count whole milliseconds, and must not return too early.
+        (members > SMALL_MEMBERS_MAX && !left.is_zero()).then(|| left + Duration::from_millis(1))
     }
 
     /// Notes that the group has computed its targets.

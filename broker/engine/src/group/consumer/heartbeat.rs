@@ -80,12 +80,10 @@ impl Coordinator {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
             self.generations += u64::from(bumped);
         }
-        let may_assign = is_urgent
-            || soft_state.is_none_or(|it| {
-                it.pace.allows(now.instant, draft.members.len(), request.assignment_interval)
-            });
+        let pace = soft_state.filter(|_| !is_urgent).map(|it| it.pace).unwrap_or_default();
+        let wait = pace.wait(now.instant, draft.members.len(), request.assignment_interval);
         let has_assigned =
-            may_assign && draft.assign(&request.image, self.config.consumer_assignor);
+            wait.is_none() && draft.assign(&request.image, self.config.consumer_assignor);
         draft.reconcile(&request.member_id, request.owned.as_ref());
         if !draft.fits(self.config.record_bytes_max) {
             return Err(too_large());
@@ -117,6 +115,7 @@ impl Coordinator {
             epoch: current.epoch,
             assigned: sends_assignment.then(|| current.assigned.into_keys().collect()),
             stale_pattern,
+            retry_in: wait.filter(|_| has_changed),
         })
     }
 

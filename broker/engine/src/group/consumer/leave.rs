@@ -62,7 +62,13 @@ impl Coordinator {
             self.remove_consumers(id, std::slice::from_ref(member), out);
         }
         let (member_id, epoch) = (member.clone(), request.epoch);
-        Ok(ConsumerHeartbeatReply { member_id, epoch, assigned: None, stale_pattern: None })
+        Ok(ConsumerHeartbeatReply {
+            member_id,
+            epoch,
+            assigned: None,
+            stale_pattern: None,
+            retry_in: None,
+        })
     }
 
     /// Removes a member whose session has expired, or that has not revoked its partitions in time. Returns whether the member existed.

@@ -63,6 +63,8 @@ pub struct ConsumerHeartbeatReply {
     pub assigned: Option<PartitionSet>,
     /// The member's pattern, if topics or ACLs have changed since its last match. The caller repeats the request with the new matches.
     pub stale_pattern: Option<PatternSearch>,
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    pub retry_in: Option<Duration>,
 }
 
 /// One group of a ConsumerGroupDescribe request.

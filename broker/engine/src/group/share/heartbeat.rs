@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::coordinator::queues::*;
 use protocol::fields::text;
@@ -39,6 +40,8 @@ pub struct ShareHeartbeatReply {
     pub assigned: Option<Vec<TopicPartitions>>,
     /// The work that the share coordinators still have to do.
     pub work: StateWork,
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    pub retry_in: Option<Duration>,
 }
 
 impl ShareHeartbeat {
@@ -90,10 +93,9 @@ impl Coordinator {
         // The old target of a member may have topics that it no longer wants.
         let is_urgent =
             has_changed && earlier.is_some_and(|it| drops_topics(&it, &draft.members[member]));
-        let may_assign = is_urgent
-            || memory.is_none_or(|it| {
-                it.pace.allows(now.instant, draft.members.len(), caller.assignment_interval)
-            });
+        let pace = memory.filter(|_| !is_urgent).map(|it| it.pace).unwrap_or_default();
+        let wait = pace.wait(now.instant, draft.members.len(), caller.assignment_interval);
+        let may_assign = wait.is_none();
         let (work, has_assigned) = if may_assign && !is_settled {
             assign(&mut draft, &caller, has_changed, now)
         } else {
@@ -130,7 +132,12 @@ impl Coordinator {
         );
         let is_news =
             is_full || epoch != before.member_epoch || assigned != before.assigned_partitions;
-        Ok(ShareHeartbeatReply { epoch: member_epoch, assigned: is_news.then_some(assigned), work })
+        Ok(ShareHeartbeatReply {
+            epoch: member_epoch,
+            assigned: is_news.then_some(assigned),
+            work,
+            retry_in: wait.filter(|_| has_changed),
+        })
     }
 
     /// Makes a later heartbeat of a share group check whether its targets are still complete.

@@ -63,6 +63,8 @@ pub struct StreamsHeartbeatReply {
     pub missing: Vec<TopicInfo>,
     /// True if the member's first tasks are about to be ready.
     pub should_hurry: bool,
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    pub retry_in: Option<Duration>,
     /// True if the member has warm-ups, and so should report its offsets with each heartbeat.
     pub is_warming_up: bool,
 }
@@ -99,8 +101,8 @@ impl Coordinator {
         let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed =
             notes.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
-        let may_assign = !is_delayed
-            && notes.pace.allows(now.instant, draft.members.len(), caller.assignment_interval);
+        let wait = notes.pace.wait(now.instant, draft.members.len(), caller.assignment_interval);
+        let may_assign = !is_delayed && wait.is_none();
         let has_assigned = assign(
             &mut draft,
             (member, has_changed),
@@ -129,6 +131,7 @@ impl Coordinator {
         // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval must not shrink.
         let should_hurry =
             is_new && (is_delayed && layout.status.is_none() || !layout.missing.is_empty());
+        let retry_in = wait.filter(|_| has_changed && layout.status.is_none());
         self.generations += u64::from(has_assigned);
         self.forget_live(id);
         self.empty_since.remove(id);
@@ -155,6 +158,7 @@ impl Coordinator {
             response: response.into(),
             missing: layout.missing,
             should_hurry,
+            retry_in,
             is_warming_up: !assigned[WARMUP].is_empty(),
         })
     }

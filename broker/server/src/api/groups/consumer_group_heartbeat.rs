@@ -201,6 +201,7 @@ fn refusal(refused: &ApiError) -> ConsumerGroupHeartbeatResponse {
 }
 
 fn response(reply: ConsumerHeartbeatReply, interval: Duration) -> ConsumerGroupHeartbeatResponse {
+    let interval = reply.retry_in.map_or(interval, |wait| wait.min(interval));
     // A member that has left sends no further heartbeats.
     let interval = if reply.epoch < 0 { Duration::ZERO } else { interval };
     let assignment = reply.assigned.map(|places| {

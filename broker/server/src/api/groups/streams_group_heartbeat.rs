@@ -63,12 +63,17 @@ impl Api for StreamsGroupHeartbeatRequest {
         let heartbeat = StreamsHeartbeat { caller, request: request.into(), settings };
         let reply = broker.call_group(&call.peer.tenant(), heartbeat);
         Stage::waiting(async move {
-            let StreamsHeartbeatReply { mut response, missing, should_hurry, is_warming_up } =
-                match reply.await {
-                    Ok(reply) if reply.response.member_epoch < 0 => return *reply.response,
-                    Ok(reply) => reply,
-                    Err(error) => return refusal(error),
-                };
+            let StreamsHeartbeatReply {
+                mut response,
+                missing,
+                should_hurry,
+                retry_in,
+                is_warming_up,
+            } = match reply.await {
+                Ok(reply) if reply.response.member_epoch < 0 => return *reply.response,
+                Ok(reply) => reply,
+                Err(error) => return refusal(error),
+            };
             if let Some(failure) = create(&broker, &permissions, meter.as_ref(), &missing).await {
                 let status =
                     response.status.iter_mut().flatten().find(|it| {
@@ -82,7 +87,7 @@ impl Api for StreamsGroupHeartbeatRequest {
                 heartbeat_interval_ms: millis(if should_hurry {
                     HURRIED_INTERVAL
                 } else {
-                    group.streams_heartbeat_interval
+                    group.streams_heartbeat_interval.min(retry_in.unwrap_or(Duration::MAX))
                 }),
                 acceptable_recovery_lag: group.recovery_lag_max,
                 task_offset_interval_ms: millis(if is_warming_up {

@@ -79,6 +79,8 @@ impl Api for ShareGroupHeartbeatRequest {
                 }
                 reply = broker.coordinators.groups.call(heartbeat).await;
             }
+            let retry_in = reply.as_ref().ok().and_then(|it| it.retry_in);
+            let interval = retry_in.map_or(interval, |wait| wait.min(interval));
             match reply {
                 Ok(reply) => ShareGroupHeartbeatResponse {
                     member_id: Some(request.member_id),
