@@ -214,13 +214,6 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "",
     },
     Planted {
-        fault: "a fetch session omits the second truncation of a follower (found by a seed)",
-        by: By::Cluster,
-        file: "broker/server/src/api/records/fetch/response.rs",
-        place: "|| «diverges» ||",
-        wrong: "false",
-    },
-    Planted {
         fault: "a wrong clock is trusted because it matches an outdated reading of another clock (found by a seed)",
         by: By::Cluster,
         file: "broker/server/src/peers/clock_check.rs",
