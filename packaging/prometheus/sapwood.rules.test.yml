@@ -582,3 +582,37 @@ tests:
     promql_expr_test:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLinkTopicStopped", link="kafka"}', value: 1}]}
+
+  - name: backups fail
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_remote_backup_age_seconds{job="sapwood", instance="a"}', values: 30x19 60+60x39}
+      - {series: 'sapwood_remote_backup_age_seconds{job="sapwood", instance="b"}', values: 0x59}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodBackupOld"}', value: 1}]}
+
+  - name: a broker starts, and later loses its folder
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_remote_store_unconfirmed{job="sapwood", instance="a"}', values: 1x2 0x16 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodStoreUnconfirmed", instance="a"}', value: 1}]}
+
+  - name: a new backup briefly looks foreign, and later another cluster uses the store
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_remote_foreign_backups{job="sapwood", instance="a"}', values: 0x3 1x1 0x13 2x39}
+      - {series: 'sapwood_remote_foreign_backups{job="sapwood", instance="b"}', values: 0x19 2x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodForeignBackup"}', value: 1}]}
+
+  - name: a run is missing
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_remote_missing_runs_total{job="sapwood", instance="a"}', values: 0x29 1x29}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRemoteRecordsMissing"}', value: 1}]}

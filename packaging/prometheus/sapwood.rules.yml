@@ -486,3 +486,40 @@ groups:
           summary: "Topics that link {{ $labels.link }} no longer copies: {{ $value }}"
           description: They keep their records, but get no new ones from the source.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlinktopicstopped{{ end }}'
+
+  - name: sapwood-store
+    rules:
+      - alert: SapwoodBackupOld
+        expr: max by (job, namespace, cluster) (sapwood_remote_backup_age_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The newest backup is {{ $value | humanizeDuration }} old
+          description: The object store may be unreachable, or refuse writes. The log of the live broker with the lowest id has the reason.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodbackupold{{ end }}'
+
+      - alert: SapwoodStoreUnconfirmed
+        expr: sapwood_remote_store_unconfirmed > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} finds no backup of its cluster in the object store"
+          description: It uploads nothing, so its disks may fill up. Its remote.store.url may be wrong, or the folder not mounted.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodstoreunconfirmed{{ end }}'
+
+      - alert: SapwoodForeignBackup
+        expr: max by (job, namespace, cluster) (sapwood_remote_foreign_backups) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Another cluster has used the object store
+          description: No records are deleted there, so it grows. Run `sapwood cluster backups` to see the other cluster.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodforeignbackup{{ end }}'
+
+      - alert: SapwoodRemoteRecordsMissing
+        expr: sum by (job, namespace, cluster) (increase(sapwood_remote_missing_runs_total[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Records are missing from the object store
+          description: Consumers cannot read past them. A lifecycle rule or a person may have deleted them.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodremoterecordsmissing{{ end }}'

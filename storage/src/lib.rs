@@ -13,6 +13,7 @@ pub mod journal;
 pub mod log;
 mod map;
 pub mod producer;
+pub mod remote;
 pub mod segment;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -21,6 +21,7 @@ use super::rows::broker_rows;
 use super::suggest;
 use super::synonyms;
 use super::target::Target;
+use super::tiering;
 use super::topic::TopicConfig;
 use super::value::{Kind, members};
 
@@ -119,8 +120,12 @@ pub fn is_removed_key(target: Target, key: &str) -> bool {
     target == Target::Topic && REMOVED_TOPIC_KEYS.contains(&key)
 }
 
-/// Checks that the overrides of a topic do not contradict each other. Each override must already be valid on its own.
-pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
+/// Checks the overrides of a topic against each other, and against the broker's values. Each must already be valid on its own.
+pub fn check_together(
+    topic: &str,
+    overrides: &impl Overrides,
+    all: &BrokerConfig,
+) -> Result<(), AlterError> {
     let number = |key: &str, default: i64| {
         overrides.value(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
     };
@@ -131,7 +136,8 @@ pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
             "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
         )));
     }
-    Ok(())
+    tiering::check_topic(topic, &TopicConfig::of(all, overrides), &all.remote)
+        .map_err(AlterError::Contradiction)
 }
 
 /// Checks the overrides of a group against each other, and against the broker's values and limits.
@@ -281,8 +287,6 @@ mod tests {
             refusal.to_string(),
             "Invalid value \"-2\" for configuration retention.ms: it must be at least -1"
         );
-        assert!(check(Target::Topic, "remote.storage.enable", "true").is_err());
-        assert_eq!(check(Target::Topic, "remote.storage.enable", "false"), Ok(()));
     }
 
     #[test]
@@ -306,7 +310,7 @@ mod tests {
         let together = |pairs: [(&str, &str); 2]| {
             let overrides: BTreeMap<String, String> =
                 pairs.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
-            check_together(&overrides)
+            check_together("t", &overrides, &BrokerConfig::default())
         };
         let lag = [("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5")];
         assert!(together(lag).is_err());

@@ -16,7 +16,7 @@ use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
 use super::rows::{
     Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Queues,
-    Replication, Telemetry, Tls, Topics, Transactions, Zookeeper,
+    Remote, Replication, Telemetry, Tls, Topics, Transactions, Zookeeper,
 };
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
@@ -66,6 +66,8 @@ pub struct BrokerConfig {
     pub links: Links,
     /// The ZooKeeper service.
     pub zookeeper: Zookeeper,
+    /// The object store.
+    pub remote: Remote,
 }
 
 impl BrokerConfig {
@@ -101,6 +103,7 @@ impl BrokerConfig {
             .then(|| reader.for_listener(&ListenerName::new(HTTP), Tls::read));
         let links = Links::read(&mut reader);
         let zookeeper = Zookeeper::read(&mut reader);
+        let remote = Remote::read(&mut reader);
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
         let config = Self {
             cluster,
@@ -120,6 +123,7 @@ impl BrokerConfig {
             http_tls,
             links,
             zookeeper,
+            remote,
         };
         config.check_together(&mut reader);
         (config, reader.into_problems())
@@ -232,6 +236,7 @@ impl BrokerConfig {
             reader.report(Problem::error("initial.scram.users", why.to_string(), example));
         }
         self.zookeeper.check(&self.cluster, reader);
+        self.remote.check(reader);
         let (low, high) =
             (self.groups.group_min_session_timeout, self.groups.group_max_session_timeout);
         if low > high {

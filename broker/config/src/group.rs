@@ -102,7 +102,6 @@ inherited_keys! {
         /// The client tags over which this streams group spreads standby replicas.
         "streams.rack.aware.assignment.tags": List = Check::Any, from("group.streams.rack.aware.assignment.tags", ()), NO_TAGS;
     }
-    refused {}
 }
 
 /// Returns the group keys that the broker limits, each with its range.

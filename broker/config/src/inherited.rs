@@ -41,10 +41,6 @@ macro_rules! inherited_keys {
             $(#[doc = $idle_doc:expr])+
             $idle_key:literal: $idle_kind:ident = $idle_check:expr, $idle_inherit:ident $idle_arguments:tt, $idle_why:expr;
         )*}
-        refused {$(
-            $(#[doc = $refused_doc:expr])+
-            $refused_key:literal: $refused_kind:ident = $refused_check:expr, $refused_inherit:ident $refused_arguments:tt, $refused_why:expr;
-        )*}
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Debug, PartialEq)]
@@ -90,19 +86,6 @@ macro_rules! inherited_keys {
                     field: None,
                 },
                 broker_key: $crate::inherited::broker_key!($idle_inherit $idle_arguments),
-            },)*
-            $($crate::InheritedRow {
-                row: $crate::Row {
-                    key: $refused_key,
-                    kind: $crate::value::Kind::$refused_kind,
-                    default: $crate::inherited::fixed_text!($refused_inherit $refused_arguments),
-                    check: $refused_check,
-                    update: $crate::row::CLUSTER_WIDE,
-                    class: $crate::Class::Refused($refused_why),
-                    doc: concat!($($refused_doc),+),
-                    field: None,
-                },
-                broker_key: $crate::inherited::broker_key!($refused_inherit $refused_arguments),
             },)*
         ];
     };

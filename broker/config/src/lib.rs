@@ -51,6 +51,7 @@ mod suggest;
 mod synonyms;
 mod target;
 mod throttled;
+mod tiering;
 mod topic;
 mod value;
 mod zookeeper;

@@ -23,7 +23,8 @@ use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
 use super::sources::{Sources, read_file};
 use super::suggest;
-use crate::Secret;
+use super::tiering;
+use crate::{Secret, Value};
 
 /// The effective value of a key, and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,6 +144,9 @@ pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
     if key == "authorizer.class.name" {
         problems.extend(BrokerConfig::authorizer_problem(value));
     }
+    if key == tiering::SYSTEM_ENABLE && bool::parse(value) == Ok(true) {
+        problems.push(tiering::missing_store());
+    }
     problems
 }
 
@@ -245,8 +249,12 @@ fn is_applied(
         KeyKind::Listener(row) if row.is_default(&setting.text) => {}
         KeyKind::Listener(row) => problems.push(listener_key_problem(row, place)),
         KeyKind::Plugin => problems.push(
-            Problem::error(place, "remote storage plug-ins are not supported", "Remove it")
-                .with_severity(Severity::Info),
+            Problem::error(
+                place,
+                "remote storage needs no plug-in",
+                "Remove it, and set remote.store.url",
+            )
+            .with_severity(Severity::Info),
         ),
         KeyKind::Removed(removed) => {
             let problem = Problem::error(place, removed.why, removed.remedy);

@@ -8,7 +8,7 @@ use super::check::{Check, at_least, between};
 use super::inherited::inherited_keys;
 use super::layers::Overrides;
 use super::row::InheritedRow;
-use super::rows::reasons::NO_TIERS;
+use super::rows::reasons::UPLOADS_BY_SIZE;
 use super::throttled::ThrottledReplicas;
 use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType};
 
@@ -105,27 +105,29 @@ inherited_keys! {
     follower_replication_throttled_replicas: ThrottledReplicas = "follower.replication.throttled.replicas", Check::Replicas, fixed("");
     /// If true, share groups can send records that they cannot process to this topic.
     accepts_dead_letters: bool = "errors.deadletterqueue.group.enable", Check::Any, fixed("false");
+    /// If true, the topic is tiered: its old records are only in the object store, and `local.retention.*` limits those on the brokers'
+    /// disks. It requires `remote.store.url` and `cleanup.policy=delete`.
+    remote_storage_enable: bool = "remote.storage.enable", Check::Any, fixed("false");
+    /// The time that a tiered topic keeps records on the brokers' disks, in milliseconds; −1 for no limit, −2 to use `retention.ms`.
+    /// Records always stay until they are uploaded.
+    local_retention_ms: i64 = "local.retention.ms", at_least(-2), from("log.local.retention.ms", |broker| broker.remote.local_retention_ms);
+    /// The maximum size of a tiered partition on a broker's disk, in bytes; −1 for no limit, −2 to use `retention.bytes`. Records always
+    /// stay until they are uploaded.
+    local_retention_bytes: i64 = "local.retention.bytes", at_least(-2), from("log.local.retention.bytes", |broker| broker.remote.local_retention_bytes);
+    /// If true, new records are not uploaded. Those in the object store remain readable until retention deletes them.
+    remote_log_copy_disable: bool = "remote.log.copy.disable", Check::Any, fixed("false");
+    /// If true, `remote.storage.enable` may be disabled. That deletes the records that only the object store has.
+    remote_log_delete_on_disable: bool = "remote.log.delete.on.disable", Check::Any, fixed("false");
+    /// If false, the topic's records stay out of the object store. A tiered topic needs it to be true. Sapwood-specific.
+    remote_backup_enable: bool = "remote.backup.enable", Check::Any, fixed("true");
 
     no_effect {
         /// If true, segment files are created with their full size.
         "preallocate": Boolean = Check::Any, from("log.preallocate", ()), "segments are preallocated in steps that grow with the write rate of the partition";
-        /// The time that a segment is kept locally after it was copied to remote storage, in milliseconds; −2 to use `retention.ms`.
-        "local.retention.ms": Long = at_least(-2), from("log.local.retention.ms", ()), NO_TIERS;
-        /// The maximum size of a partition on the local disk after segments were copied to remote storage, in bytes; −2 to use
-        /// `retention.bytes`.
-        "local.retention.bytes": Long = at_least(-2), from("log.local.retention.bytes", ()), NO_TIERS;
         /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
-        "remote.copy.lag.ms": Long = at_least(-1), from("log.remote.copy.lag.ms", ()), NO_TIERS;
+        "remote.copy.lag.ms": Long = at_least(-1), from("log.remote.copy.lag.ms", ()), UPLOADS_BY_SIZE;
         /// The minimum amount of newer data that must follow a segment before it is copied to remote storage, in bytes.
-        "remote.copy.lag.bytes": Long = at_least(-1), from("log.remote.copy.lag.bytes", ()), NO_TIERS;
-        /// If true, no further segments are copied to remote storage.
-        "remote.log.copy.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;
-        /// If true, remote segments are deleted when remote storage is disabled for the topic.
-        "remote.log.delete.on.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;
-    }
-    refused {
-        /// If true, old segments are moved to remote storage.
-        "remote.storage.enable": Boolean = Check::Any, fixed("false"), NO_TIERS;
+        "remote.copy.lag.bytes": Long = at_least(-1), from("log.remote.copy.lag.bytes", ()), UPLOADS_BY_SIZE;
     }
 }
 

@@ -229,6 +229,23 @@ impl<T: Value> Value for Option<T> {
     }
 }
 
+/// An optional value that counts as not set if it is blank, as templates and environments write it.
+#[derive(Debug)]
+pub struct UnlessBlank<T>(PhantomData<T>);
+
+impl<T: Value> Value for UnlessBlank<T> {
+    const KIND: Kind = T::KIND;
+    type Read = Option<T::Read>;
+
+    fn parse(text: &str) -> Result<Self::Read, String> {
+        (!text.trim().is_empty()).then(|| T::parse(text)).transpose()
+    }
+
+    fn null() -> Option<Self::Read> {
+        Some(None)
+    }
+}
+
 /// Text that is never shown or logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);

@@ -41,6 +41,8 @@ struct Replica {
     segments: usize,
     lost_records: Option<i64>,
     write_rate: u64,
+    upload_lag: u64,
+    remote_size: u64,
     /// The largest lag of a follower, without those that a reassignment is adding.
     follower_lag: i64,
     /// `min.insync.replicas`, if it is the leader.
@@ -109,6 +111,8 @@ impl<'a> PartitionMetrics<'a> {
         page.sample(&FOLLOWER_LAG, &[], lag as f64);
         page.sample(&PARTITIONS, &[], self.hosted as f64);
         page.sample(&LEADERS, &[], replicas().filter(|it| it.min_isr.is_some()).count() as f64);
+        page.sample(&REMOTE_COPY_LAG, &[], replicas().map(|it| it.upload_lag).sum::<u64>() as f64);
+        page.sample(&REMOTE_LOG_SIZE, &[], replicas().map(|it| it.remote_size).sum::<u64>() as f64);
         let (mut under_replicated, mut reassigning, mut under_min, mut at_min) = (0, 0, 0, 0);
         for (known, min_isr) in states().filter_map(State::leadership) {
             let replicas = replicas_of(known);
@@ -196,6 +200,10 @@ impl Replica {
             segments: log.segments().count(),
             lost_records: log.lost().map(|lost| lost.up_to.get() - lost.from.get()),
             write_rate,
+            upload_lag: hosted.upload_lag_bytes(),
+            remote_size: partition
+                .tier()
+                .map_or(0, |it| it.runs().iter().map(|run| run.bytes).sum()),
             follower_lag,
             min_isr: partition.leader().is_ok().then_some(min_isr),
         })

@@ -10,6 +10,7 @@ mod clock;
 mod memory;
 mod random;
 mod shared_mutex;
+mod store;
 mod tasks;
 pub mod wakes;
 pub mod watch;
@@ -19,6 +20,7 @@ pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
 pub use self::shared_mutex::{SharedMutex, shared_locks_taken};
+pub use self::store::{Object, Store, StoreError, StoreErrorKind};
 pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics, task_restarts};
 pub use self::workers::Workers;
 
@@ -40,6 +42,8 @@ pub struct Platform {
     pub disk: AnyDisk,
     /// Connects to other nodes.
     pub connector: Arc<dyn Connector>,
+    /// The object store at `remote.store.url`, if that is set.
+    pub store: Option<Arc<dyn Store>>,
     /// The memory of the machine or container, in bytes.
     pub memory_bytes: usize,
     /// The number of processors that the process may use.
@@ -55,6 +59,7 @@ impl Platform {
             workers: Workers::threads(),
             disk: AnyDisk::OS,
             connector: Arc::new(Tcp),
+            store: None,
             memory_bytes: memory::of_process(),
             processors: std::thread::available_parallelism().map_or(1, usize::from),
         }

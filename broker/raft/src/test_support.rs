@@ -32,6 +32,7 @@ pub(crate) fn deps_with(delay: Arc<AtomicU64>) -> Deps {
         workers: Workers::simulated(move || Duration::from_millis(delay.load(Ordering::Relaxed))),
         disk: AnyDisk::OS,
         connector: Arc::new(client::platform::Tcp),
+        store: None,
         memory_bytes: 1 << 30,
         processors: 2,
     };

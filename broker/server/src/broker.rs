@@ -14,6 +14,7 @@ use crate::access::Access;
 use crate::access::auth::Authorizer;
 use crate::access::requesters::Requesters;
 use crate::api::RecordResources;
+use crate::backups::Backups;
 use crate::coordinators::Coordinators;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
@@ -50,6 +51,7 @@ pub struct Broker {
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
     pub(crate) coordinators: Coordinators,
+    pub(crate) backups: Backups,
     pub(crate) replication: Replication,
     pub(crate) shares: Shares,
     pub(crate) links: Links,

@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod api;
+mod backups;
 mod broker;
 pub mod coordinators;
 pub mod lifecycle;

@@ -2,6 +2,7 @@
 
 mod adopt;
 mod groups;
+mod history;
 pub mod kraft;
 mod migrate;
 mod queues;

@@ -50,6 +50,9 @@ pub struct Release {
     /// Check and report, but leave the data with Sapwood
     #[arg(long)]
     dry_run: bool,
+    /// Release a tiered topic, and give up its records that only the object store has
+    #[arg(long, value_name = "TOPIC", value_delimiter = ',')]
+    local_only: Vec<String>,
 }
 
 impl Release {
@@ -95,6 +98,7 @@ impl Release {
         let export = Export::new(&image, voters(config, log)?, target)
             .map_err(|error| Failure::other("convert the metadata", &error))?;
         super::queues::check(&node.paths, &image, target)?;
+        super::history::check_release(&node.paths, &image, &self.local_only)?;
         let position = position(node.home.identity.node_id, log)?;
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;

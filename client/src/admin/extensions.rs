@@ -28,6 +28,15 @@ impl Admin {
         call(&self.cluster.node(broker, Lane::Ordinary).await?, request, doing).await
     }
 
+    /// Sends an extension to any broker.
+    pub async fn ask_any<E: Extension>(
+        &self,
+        request: &E,
+        doing: &str,
+    ) -> Result<E::Response, Error> {
+        call(&self.cluster.any().await?, request, doing).await
+    }
+
     /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none of them responds.
     pub async fn ask_all<T, E: Extension<Response = Vec<T>>>(
         &self,

@@ -52,7 +52,7 @@ impl Peek {
         });
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
-        // A topic's quota withholds records without throttling the connection.
+        // A topic's quota or a slow object store withholds records without throttling the connection.
         let is_withheld = bytes == 0 && from.get() < data.last_stable_offset;
         let throttle = if is_withheld { throttle.max(WAIT) } else { throttle };
         let last = batches(records.clone()).map_while(Result::ok).last();

@@ -48,7 +48,7 @@ messages! {
     /// log start that the leader would accept for each partition, so a request for the start 0 only asks for that.
     #[derive(Debug, Default)]
     FreeSpace {
-        /// The broker with that disk.
+        /// The broker with that disk. With −1, the starts are local ones: tiered topics give up only records that the store has.
         replica: i32,
         /// The partitions.
         partitions: Vec<NewStart>,

@@ -4,6 +4,7 @@
 //! field, and respond without it. An extension is a [`RequestBody`](crate::codec::RequestBody), so it is sent like any other request.
 
 mod backlog;
+mod backup;
 mod budget;
 mod clients;
 mod codec;
@@ -17,6 +18,7 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 pub use self::backlog::{Backlog, DescribeBacklogs, Pace};
+pub use self::backup::{ClaimBackups, ListBackups, ListedBackup};
 pub use self::budget::{
     DescribeSegments, FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget,
 };
@@ -62,6 +64,8 @@ macro_rules! with_extensions {
             QueryConsole = 10_117 => Option<Bytes>;
             DescribeTails = 10_118 => Vec<PartitionTails>;
             DescribePipelines = 10_119 => Pipelines;
+            ListBackups = 10_120 => Vec<ListedBackup>;
+            ClaimBackups = 10_121 => ();
         }
     };
 }

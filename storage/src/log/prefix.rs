@@ -41,6 +41,13 @@ impl Log {
     }
 }
 
+impl Prefix {
+    /// Returns its size within the shared segment. This blocks.
+    pub fn position(&self) -> io::Result<u64> {
+        self.shared.as_ref().map_or(Ok(0), |shared| Ok(shared.live_bytes()?.start))
+    }
+}
+
 impl SharedSegment {
     /// Returns the offset after its last record.
     pub fn end(&self) -> Offset {

@@ -32,6 +32,8 @@ import org.apache.kafka.common.errors.WakeupException;
 public final class Logstash {
     /** The number of events that a pipeline worker sends at once. */
     private static final int BATCH = 125;
+    /** A tiered topic, which the test creates. */
+    private static final String HISTORY = "history";
 
     private final String bootstrap;
 
@@ -418,6 +420,22 @@ public final class Logstash {
         }
     }
 
+    /** Ships the first 100 of 101 parts of the lines to {@link #HISTORY}. The test then moves them to the object store. */
+    private static void fallBehind(String bootstrap, List<Peer.Line> lines, String unused) throws Exception {
+        Logstash logstash = new Logstash(bootstrap);
+        logstash.ship(logstash.output(), HISTORY, lines.subList(0, lines.size() / 101 * 100));
+    }
+
+    /** Ships the remaining lines, and checks all lines in the order in which a group receives them. */
+    private static void catchUp(String bootstrap, List<Peer.Line> lines, String group) throws Exception {
+        Logstash logstash = new Logstash(bootstrap);
+        logstash.ship(logstash.output(), HISTORY, lines.subList(lines.size() / 101 * 100, lines.size()));
+        Indexer indexer = new Indexer(logstash.input(group, 0), HISTORY);
+        Peer.until("all records", () -> indexer.error != null || indexer.records.size() >= lines.size());
+        indexer.leave();
+        Peer.check(indexer.records, lines);
+    }
+
     private ProcessHandle coordinator(String group) throws Exception {
         try (Admin admin = Admin.create(Peer.client(bootstrap))) {
             int id = admin.describeConsumerGroups(List.of(group)).all().get().get(group).coordinator().id();
@@ -445,6 +463,8 @@ public final class Logstash {
         scenarios.put("transactions", Logstash::transactions);
         scenarios.put("group-kip848", Logstash::kip848);
         scenarios.put("failover", Logstash::failover);
+        scenarios.put("fall-behind", Logstash::fallBehind);
+        scenarios.put("catch-up", Logstash::catchUp);
         Peer.main(arguments, scenarios);
     }
 }

@@ -80,6 +80,8 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::QueryConsole, &[field("question", Kind::Bytes)]),
     (ApiKey::DescribeTails, &[field("partitions", array_of::<()>(OFFSETS))]),
     (ApiKey::DescribePipelines, &[field("topics", array(STRING))]),
+    (ApiKey::ListBackups, &[]),
+    (ApiKey::ClaimBackups, &[field("keys", array(STRING)), field("begins_again", BYTE)]),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

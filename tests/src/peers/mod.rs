@@ -8,6 +8,7 @@
 //! Kafka indicates a bug in the test, so every suite is run there first.
 
 pub mod apache;
+mod azurite;
 mod broker;
 mod browser;
 pub mod carbon;
@@ -33,10 +34,12 @@ mod program;
 pub mod prometheus;
 mod releases;
 pub mod report;
+mod seaweedfs;
 mod service;
 mod stored;
 mod streams;
 
+pub use azurite::Azurite;
 pub use broker::{Broker, Kind};
 pub use browser::browser_script;
 pub use commands::{go_program, java_classes, maven, node_modules, python_packages, rust_program};
@@ -54,6 +57,7 @@ pub use kubernetes::{Kubernetes, custom_resource_definitions, helm};
 pub use librdkafka::Suite;
 pub use program::{CODECS, Peer};
 pub use releases::{Program, Releases, Step};
+pub use seaweedfs::SeaweedFs;
 pub use service::{Library, Service};
 pub use stored::{stored_batches, stored_codecs};
 pub use streams::{STREAMS, Streams};

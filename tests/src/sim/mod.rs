@@ -9,10 +9,10 @@
 //!                           └─► check: the promises against the logs
 //! ```
 //!
-//! The code under test is the code that ships: the broker from its configuration to its logs, Raft, and our client. Three things are
+//! The code under test is the code that ships: the broker from its configuration to its logs, Raft, and our client. Four things are
 //! simulated, each behind an interface in the production code: the disk ([`storage::disk::MemDisk`]), the streams between clients and
-//! brokers (`network`), and time, which jumps from event to event. All randomness comes from the seed, so a seed always gives the same
-//! run.
+//! brokers (`network`), the object `store`, and time, which jumps from event to event. All randomness comes from the seed, so a seed
+//! always gives the same run.
 //!
 //! `docs/decisions/simulation.md` says what the simulation cannot see.
 
@@ -46,6 +46,7 @@ mod run;
 mod saved;
 mod seesaw;
 mod shape;
+mod store;
 mod topics;
 mod workload;
 mod world;

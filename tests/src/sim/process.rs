@@ -155,6 +155,7 @@ impl Process {
         let slowest = u64::try_from(self.world.shape.work_max.as_micros()).expect("fits a u64");
         let jitter = move || Duration::from_micros(rng.random_range(0..slowest));
         let jitter = parking_lot::Mutex::new(jitter);
+        let has_store = self.settings.iter().any(|it| it.starts_with("remote.store.url="));
         Platform {
             clock: Clock::simulated(self.world.date(), self.clock_error),
             random: Random::seeded(seed),
@@ -163,6 +164,7 @@ impl Process {
             }),
             disk: disk.any(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
+            store: has_store.then(|| self.world.bucket.store_of(disk.clone())),
             memory_bytes: 1 << 30,
             processors: 2,
         }

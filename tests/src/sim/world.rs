@@ -14,6 +14,7 @@ use super::journals::SavedJournals;
 use super::metadata::Metadata;
 use super::network::Network;
 use super::shape::Shape;
+use super::store::Bucket;
 
 /// The date at the beginning of every run.
 const BEGINNING: TimestampMs = TimestampMs(1_800_000_000_000);
@@ -32,6 +33,8 @@ pub(super) struct World {
     /// The disks of each node.
     pub(super) disks: Vec<MemDisk>,
     pub(super) network: Network,
+    /// The object store, which only nodes with `remote.store.url` use.
+    pub(super) bucket: Bucket,
     pub(super) history: History,
     pub(super) metadata: Metadata,
     pub(super) durability: Durability,
@@ -46,13 +49,15 @@ impl World {
             shape.dirs().for_each(|dir| disk.mount(&dir));
             disk
         };
+        let history = History::begin();
         Self {
             seed,
             name: "sapwood",
             disks: shape.roles.iter().map(|_| disk()).collect(),
             network: Network::new(seed, shape.latency_max),
             shape: Arc::new(shape),
-            history: History::begin(),
+            bucket: Bucket::new(seed, history.clone()),
+            history,
             metadata: Metadata::default(),
             durability: Durability::new(),
             journals: SavedJournals::default(),

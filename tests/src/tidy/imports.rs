@@ -25,6 +25,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "logs",
             "access",
             "coordinators",
+            "backups",
             "replication",
             "link queues",
             "api",

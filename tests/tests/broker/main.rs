@@ -44,10 +44,12 @@ mod signals;
 mod sloppy;
 #[cfg(target_os = "linux")]
 mod stalled_consumers;
+mod stores;
 mod streams_groups;
 mod systemd;
 mod tables;
 mod tidy;
+mod tiers;
 mod transactions;
 mod unopened;
 mod versions;

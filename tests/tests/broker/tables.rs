@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
+use sapwood_tests::fixtures::tiers::Folder;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, Terminal, sapwood_command, wait};
 use sapwood_tests::raw_producer::RawProducer;
 use tempfile::TempDir;
@@ -30,6 +31,8 @@ const COMMANDS: &[&str] = &[
     "client list --all",
     "cluster api-versions",
     "cluster apply FILE --dry-run",
+    "cluster backups",
+    "cluster backups list",
     "cluster brokers",
     "cluster config get log.retention.ms listeners",
     "cluster config list",
@@ -219,7 +222,9 @@ fn every_command_with_a_table_is_listed_here() {
 #[test]
 fn every_table_fits_the_terminal_and_pipes_stay_plain() {
     let source = Sapwood::start().expect("a broker");
+    let store = Folder::create();
     let broker = Sapwood::start_with(|properties| {
+        properties.set("remote.store.url", &format!("file://{}", store.root().display()));
         properties.enable_scram_and_acls();
         properties.set("log.dir.usage.max.percent", "100");
     })

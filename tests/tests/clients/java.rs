@@ -6,8 +6,9 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::time::Duration;
 
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, list_offset};
 use sapwood_tests::peers::{CODECS, Peer, debian};
-use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait, write_numbers};
+use sapwood_tests::process::{AccessLog, Cluster, Sapwood, run_sapwood, wait, write_numbers};
 
 const SCENARIOS: &[&str] = &[
     "threads-range",
@@ -81,6 +82,33 @@ fn logstash_waits_at_its_storage_quota_and_resumes_without_loss() {
         peer.run_on(bootstrap, lines.path(), "logs-", &["acks-all".to_owned()])
             .unwrap_or_else(|error| panic!("{error:#}"));
     });
+}
+
+#[test]
+fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
+    let peer = Peer::logstash("4.2.0").expect("the peer");
+    let lines = tempfile::NamedTempFile::new().expect("a file");
+    AccessLog::of(101 * 500, 7).write_to(lines.path()).expect("the lines");
+    let folder = Folder::create();
+    let mut broker = Sapwood::start_with(|it| folder.configure(it)).expect("a broker");
+    let (address, bootstrap) = (broker.address(), &broker.address().to_string());
+    let run = |words: &str| run_sapwood(bootstrap, words).expect(words);
+    let run_peer = |scenario: &str| {
+        peer.run_on(bootstrap, lines.path(), "logs-", &[scenario.to_owned()])
+            .unwrap_or_else(|error| panic!("{error:#}"));
+    };
+    run("topic create history -p 3 -c remote.storage.enable=true");
+    run_peer("fall-behind");
+
+    run("topic alter history -c local.retention.ms=1");
+    let local_start = |index| list_offset(address, ("history", index), EARLIEST_LOCAL);
+    let is_remote = || ((0..3).map(local_start).sum::<i64>() == 100 * 500).then_some(());
+    wait::until("the lines to leave the disk", Duration::from_secs(60), is_remote)
+        .expect("in time");
+    run("topic alter history -c local.retention.ms=1h");
+    // The group finds an empty cache, and a leader that has not listed its runs.
+    broker.restart().expect("the broker restarts");
+    run_peer("catch-up");
 }
 
 /// Writes the access log that Logstalgia ships as its example, with the client's host as the key of each line.

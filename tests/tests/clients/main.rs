@@ -34,6 +34,7 @@ mod rust;
 mod security;
 mod share_groups;
 mod sloppy;
+mod stores;
 mod streams;
 mod transactions;
 mod unauthorized;

@@ -74,6 +74,7 @@ fn test_of(by: By) -> &'static str {
         By::Budgets => "budgets_bound",
         By::Undelete => "deleted_topic",
         By::Losses => "every_loss",
+        By::Tiers => "tiered_logs",
     }
 }
 
@@ -83,7 +84,9 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
     let [package, target] = match by {
         By::Journal | By::Copies => ["-psapwood-storage", "log"],
         By::Broker | By::Cluster | By::Replicas => ["--workspace", "sim"],
-        By::Careless | By::Budgets | By::Undelete | By::Losses => ["--workspace", "scenarios"],
+        By::Careless | By::Budgets | By::Undelete | By::Losses | By::Tiers => {
+            ["--workspace", "scenarios"]
+        }
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

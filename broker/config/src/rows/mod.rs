@@ -47,6 +47,7 @@ pub use replication::Replication;
 pub use sasl::Sasl;
 pub use share::Queues;
 pub use telemetry::Telemetry;
+pub use tiers::Remote;
 pub use tls::{ClientAuth, Tls};
 pub use topics::Topics;
 pub use transactions::Transactions;
@@ -76,7 +77,7 @@ pub const SECTIONS: &[Section] = &[
     Telemetry::SECTION,
     Links::SECTION,
     Zookeeper::SECTION,
-    tiers::SECTION,
+    Remote::SECTION,
 ];
 
 /// Returns the rows of all broker keys, by key.

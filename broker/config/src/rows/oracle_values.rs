@@ -48,7 +48,7 @@ const SAFELY_IGNORED: &[(&str, &str)] = &[
     ("log.dir.failure.timeout.ms", "it is a timeout"),
     ("num.replica.alter.log.dirs.threads", "it is a number of threads"),
     ("producer.id.expiration.check.", "it is an interval"),
-    ("remote.log.metadata.manager.listener.name", "remote storage is refused"),
+    ("remote.log.metadata.manager.listener.name", "no plug-in connects to a listener"),
     ("sasl.kerberos.", "they tune a broker's own login with Kerberos, which it does not use"),
     ("sasl.login.", "they tune the timing of a broker's own login"),
     ("sasl.oauthbearer.assertion.", "the keys that enable assertions are refused"),

@@ -4,6 +4,8 @@ pub(super) const BUILT_IN_LOGIN: &str =
     "the broker always gets its own tokens from sasl.oauthbearer.token.endpoint.url";
 pub(super) const BUILT_IN_QUEUES: &str =
     "the broker itself stores the state of share groups, and writes their dead letters";
+pub(super) const BUILT_IN_STORE: &str =
+    "the broker needs no plug-in: remote.store.url names the store";
 pub(super) const BUILT_IN_VALIDATOR: &str =
     "tokens are always validated with their provider's keys";
 pub(super) const BY_FEATURE: &str =
@@ -48,7 +50,6 @@ pub(super) const NO_STARTUP_TIMEOUT: &str =
     "the broker reports its progress while it starts, and takes as long as the recovery needs";
 pub(crate) const NO_TAGS: &str = "standby replicas go to other processes, whatever their tags are";
 pub(super) const NO_TASK_DELAY: &str = "background tasks run as soon as there is work";
-pub(crate) const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
 pub(super) const NO_TXN: &str = "two-phase commits (KIP-939) are not implemented yet";
 pub(crate) const ONE_ASSIGNOR: &str = "this type of group has only its default assignor";
 pub(super) const PATTERNS: &str =
@@ -72,3 +73,13 @@ pub(super) const UNCOMPRESSED: &str = "group records are small and are not compr
 pub(super) const UNSTABLE: &str = "there are no unstable versions to enable";
 pub(super) const WITH_RECOVERY_POINTS: &str =
     "this checkpoint has no timer of its own: it is written together with the recovery points";
+pub(super) const REMOTE_BACKOFF: &str =
+    "after an error, all uploads pause together for up to 30 seconds";
+pub(super) const REMOTE_CACHE: &str = "indexes are cached in memory, within remote.cache.bytes";
+pub(super) const REMOTE_METADATA: &str =
+    "the metadata log records which objects belong to a partition";
+pub(super) const REMOTE_RATES: &str = "the rates of uploads and remote reads are not sampled";
+pub(super) const REMOTE_TASKS: &str = "requests to the store need no threads of their own";
+pub(super) const TAIL_ONLY: &str = "a new follower always copies only the leader's local records";
+pub(crate) const UPLOADS_BY_SIZE: &str =
+    "records are uploaded as soon as they fill remote.object.bytes";

@@ -1,7 +1,7 @@
 //! Replication.
 
 use super::reasons::{
-    IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, QUORUM_TIMES,
+    IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, QUORUM_TIMES, TAIL_ONLY,
 };
 use crate::balance::BalanceMode;
 use crate::check::{Check, at_least};
@@ -85,6 +85,6 @@ section! {
         /// The number of completed DeleteRecords requests after which they are purged from the purgatory.
         "delete.records.purgatory.purge.interval.requests": Int = "1", Check::Any, READ_ONLY, NO_PURGATORY;
         /// If true, a new follower starts after the records that are already in remote storage.
-        "follower.fetch.last.tiered.offset.enable": Boolean = "false", Check::Any, CLUSTER_WIDE, NO_TIERS;
+        "follower.fetch.last.tiered.offset.enable": Boolean = "false", Check::Any, CLUSTER_WIDE, TAIL_ONLY;
     }
 }

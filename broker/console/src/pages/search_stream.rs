@@ -175,7 +175,7 @@ impl Stream {
             words::agree(tally.matches as usize, "match", "matches"),
             words::count(tally.scanned as usize, "record"),
             self.began.elapsed().as_secs_f64(),
-            if is_throttled { ", slowed by a quota" } else { "" },
+            if is_throttled { ", slowed by a quota or the store" } else { "" },
         )
     }
 }

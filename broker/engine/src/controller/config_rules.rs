@@ -58,6 +58,10 @@ pub struct TopicRules {
     pub min_insync_replicas: i32,
     /// `deletion.protection`: true if the topic must not be deleted.
     pub is_protected: bool,
+    /// `remote.storage.enable`: true if the topic may have records that only the object store has.
+    pub is_tiered: bool,
+    /// `remote.log.delete.on.disable`: true if those may be given up.
+    pub deletes_on_disable: bool,
 }
 
 /// Rules that accept everything, for tests and simulations that are not about configuration.
@@ -83,6 +87,8 @@ impl ConfigRules for AnyConfig {
             allows_unclean: is_set("unclean.leader.election.enable"),
             min_insync_replicas: least.unwrap_or(1),
             is_protected: is_set("deletion.protection"),
+            is_tiered: is_set("remote.storage.enable"),
+            deletes_on_disable: is_set("remote.log.delete.on.disable"),
         }
     }
 }

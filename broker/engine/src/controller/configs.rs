@@ -84,6 +84,7 @@ impl Controller {
             }
         }
         check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
+        super::remote::follow_config(resource, &before, draft)?;
         self.check_configs(resource, draft)
     }
 
@@ -126,6 +127,7 @@ impl Controller {
             }
         }
         check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
+        super::remote::follow_config(resource, &before, draft)?;
         self.check_configs(resource, draft)
     }
 

@@ -62,6 +62,11 @@ impl Draft {
         self.unproven.insert((topic, partition));
     }
 
+    /// Like [`Self::topic_rules`], for a topic with these values.
+    pub(super) fn rules_of(&self, values: &ConfigValues) -> TopicRules {
+        self.rules.topic(values)
+    }
+
     /// Returns the settings of a topic on which decisions depend.
     pub(super) fn topic_rules(&self, topic: &TopicName) -> TopicRules {
         let nothing = ConfigValues::new();

@@ -10,7 +10,7 @@ use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     ClusterRecord, FeatureRecord, Image, KnownFeature, LINK_VERSION, METADATA_VERSION,
-    MetadataVersion, QuotaKey, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
+    MetadataVersion, QuotaKey, REMOTE_VERSION, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -78,7 +78,7 @@ impl Controller {
             (None, wanted) => {
                 let cluster_id = wanted.unwrap_or(fresh_cluster_id);
                 draft.add(ClusterRecord { cluster_id: cluster_id.clone() });
-                for feature in self.options.features.iter().filter(|one| one.name != LINK_VERSION) {
+                for feature in self.options.features.iter().filter(|one| !one.is_on_demand()) {
                     let mut chosen = self.options.first_levels.iter();
                     let chosen = chosen.find(|(name, _)| *name == feature.name);
                     let level = chosen.map_or(*feature.levels.end(), |(_, level)| *level);
@@ -157,6 +157,12 @@ impl Controller {
         if *name == *STORAGE_VERSION && level == 0 && has_storage_records(image) {
             let message = format!(
                 "feature {name} cannot be set to level 0 while the cluster has deleted or undeleted topics, or quotas of storage or partitions"
+            );
+            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
+        }
+        if *name == *REMOTE_VERSION && level == 0 && !image.remote().is_empty() {
+            let message = format!(
+                "feature {name} cannot be set to level 0, because the cluster has used an object store"
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }

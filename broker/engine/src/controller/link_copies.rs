@@ -107,6 +107,7 @@ impl Controller {
         };
         let (mut copied, mut total) = (CopiedTopics::default(), 0);
         for source in &request.topics {
+            let is_new = draft.image().topic(&source.name).is_none();
             let is_copy =
                 draft.attempt(false, |draft| match draft.image().topic(&source.name).cloned() {
                     Some(topic) => {
@@ -117,7 +118,7 @@ impl Controller {
                         .map(|()| true),
                 });
             match is_copy {
-                Ok(true) => self.copy_configs(source, &mut copied, draft),
+                Ok(true) => self.copy_configs(source, is_new, &mut copied, draft),
                 Ok(false) => {}
                 Err(refusal) => {
                     copied
@@ -213,7 +214,13 @@ impl Controller {
     }
 
     /// Replaces the configuration of a topic with the source's. A key that our rules reject is reported, and keeps its value.
-    fn copy_configs(&self, source: &SourceTopic, copied: &mut CopiedTopics, draft: &mut Draft) {
+    fn copy_configs(
+        &self,
+        source: &SourceTopic,
+        is_new: bool,
+        copied: &mut CopiedTopics,
+        draft: &mut Draft,
+    ) {
         let resource = ConfigResource::topic(&source.name);
         let held =
             |draft: &Draft| draft.image().configs().of(&resource).cloned().unwrap_or_default();
@@ -239,9 +246,22 @@ impl Controller {
             self.check_configs(&resource, draft)
         });
         consistent.unwrap_or_else(&mut report);
+        if is_new {
+            let tiered = draft.attempt(false, |draft| self.copy_tiering(source, draft));
+            tiered.unwrap_or_else(&mut report);
+        }
         if held(draft) != before {
             copied.reconfigured.push(source.name.clone());
         }
+    }
+
+    /// Gives a new copy the tiering of its source. Fails if this cluster cannot tier it.
+    fn copy_tiering(&self, source: &SourceTopic, draft: &mut Draft) -> Result<(), ApiError> {
+        let resource = ConfigResource::topic(&source.name);
+        for (key, value) in source.configs.iter().filter(|(key, _)| is_tiering_key(key)) {
+            self.change_config(&resource, &ConfigChange::set(key.clone(), value.clone()), draft)?;
+        }
+        self.check_configs(&resource, draft)
     }
 }
 
@@ -263,9 +283,16 @@ pub(super) fn check_copied_configs(
     }
 }
 
-/// Returns whether a key refers to the brokers or racks of one cluster. Such a key is neither copied nor reverted.
+/// Returns whether a key refers to the brokers, the racks or the store of one cluster. A link neither follows nor reverts it.
 pub fn is_local_key(key: &str) -> bool {
-    key.ends_with(".replication.throttled.replicas") || key.ends_with(".placement.constraints")
+    key.ends_with(".replication.throttled.replicas")
+        || key.ends_with(".placement.constraints")
+        || is_tiering_key(key)
+}
+
+/// Returns whether a topic key says which records go to the object store, or leave the disks.
+pub fn is_tiering_key(key: &str) -> bool {
+    key.starts_with("remote.") || key.starts_with("local.retention.")
 }
 
 pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, ApiError> {

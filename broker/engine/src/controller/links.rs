@@ -300,7 +300,12 @@ fn renew_leaders(topic: &Topic, draft: &mut Draft) {
 }
 
 /// Makes the leader epoch of a partition exceed `above`. The leader stays the same.
-fn raise_epoch(id: TopicId, index: PartitionIndex, above: LeaderEpoch, draft: &mut Draft) {
+pub(super) fn raise_epoch(
+    id: TopicId,
+    index: PartitionIndex,
+    above: LeaderEpoch,
+    draft: &mut Draft,
+) {
     let partition = draft.image().topics().by_id(id).and_then(|topic| topic.partition(index));
     if let Some(partition) = partition.filter(|partition| partition.leader_epoch <= above) {
         let epoch = LeaderEpoch(above.get().saturating_add(1));

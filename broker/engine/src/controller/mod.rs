@@ -48,6 +48,7 @@ mod producer_ids;
 mod quotas;
 mod reachability;
 mod reassignments;
+mod remote;
 mod request;
 pub mod sessions;
 mod submit_error;
@@ -80,7 +81,9 @@ pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{
     Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures, has_foreign_state_topic,
 };
-pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key};
+pub use link_copies::{
+    CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,
+};
 pub use links::{
     ChangeLinkState, FinishLink, LinkVersion, NOT_ENFORCED, NOT_SELECTED, PutLink,
     RaiseLeaderEpochs, StopLinkedTopic, check_can_move, check_unlinked, find_link, linked_topics,
@@ -90,6 +93,7 @@ pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock}
 pub use quotas::{AlterQuotas, QuotaChange};
 pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
+pub use remote::{BeginBackup, ClaimBackups, RemoteProposal, UpdateRemoteLogs};
 pub use request::{Reply, Request, TypedRequest};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};

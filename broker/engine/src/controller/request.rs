@@ -10,8 +10,9 @@ use super::{
     HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker,
     ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
+use super::{BeginBackup, ClaimBackups, UpdateRemoteLogs};
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
-use super::{Controller, Draft, completion, deletions, eligible, link_copies, links};
+use super::{Controller, Draft, completion, deletions, eligible, link_copies, links, remote};
 use super::{
     CopiedTopics, CopyItems, CopyTopics, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
     RestoreTopic, SettleTopics, TrashTopics,
@@ -115,6 +116,12 @@ numbered! {
     32: CopyTopics => Result<CopiedTopics, ApiError>;
     /// A broker has read the ACLs and quotas of a link's source.
     33: CopyItems => Result<Vec<String>, ApiError>;
+    /// A broker proposes new runs and log starts for the partitions that it leads.
+    42: UpdateRemoteLogs => Result<(), ApiError>;
+    /// A broker begins a backup. The reply is the number of its round.
+    43: BeginBackup => Result<u64, ApiError>;
+    /// An operator claims the backups of a cluster that is gone.
+    44: ClaimBackups => Result<(), ApiError>;
 }
 
 impl Request {
@@ -146,6 +153,7 @@ impl Request {
             | Self::FinishLink(_)
             | Self::StopLinkedTopic(_)
             | Self::RaiseLeaderEpochs(_)
+            | Self::UpdateRemoteLogs(_)
             | Self::AllocateProducerIds(_) => true,
             Self::CreateTopics(_)
             | Self::RestoreTopic(_)
@@ -161,6 +169,8 @@ impl Request {
             | Self::PutLink(_)
             | Self::CopyTopics(_)
             | Self::CopyItems(_)
+            | Self::BeginBackup(_)
+            | Self::ClaimBackups(_)
             | Self::CreateAcls(_) => false,
         }
     }
@@ -223,6 +233,9 @@ impl Controller {
             RaiseLeaderEpochs(request) => links::raise_epochs(&request, draft),
             CopyTopics(request) => self.copy_topics(now, &request, draft),
             CopyItems(request) => link_copies::copy_items(request, draft),
+            UpdateRemoteLogs(request) => remote::update_logs(&request, draft),
+            BeginBackup(request) => remote::begin_backup(&request, draft),
+            ClaimBackups(request) => remote::claim_backups(&request, draft),
         }
     }
 }

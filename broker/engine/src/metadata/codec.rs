@@ -22,6 +22,7 @@ use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
 };
 use storage::dir::DirectoryId;
+use storage::remote::{RemoteUpdate, Span, SpanId};
 use uuid::Uuid;
 
 /// An error in decoding metadata records.
@@ -246,6 +247,12 @@ macro_rules! named_numbers {
 }
 
 named_numbers!(NodeId PartitionIndex LeaderEpoch Offset ProducerId TimestampMs);
+
+structs! {
+    SpanId { epoch, number }
+    Span { id, first, end }
+    RemoteUpdate { start, span }
+}
 
 impl Field for bool {
     fn put(&self, out: &mut Vec<u8>) {

@@ -36,6 +36,9 @@ pub const LINK_VERSION: &str = "sapwood.link.version";
 /// so that `sapwood cluster upgrade` finds it.
 pub const STORAGE_VERSION: &str = "sapwood.storage.version";
 
+/// Determines whether the metadata may contain remote logs and backups. The first backup enables it. Clients do not see it.
+pub const REMOTE_VERSION: &str = "sapwood.remote.version";
+
 /// A feature that a release supports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownFeature {
@@ -54,7 +57,15 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(STREAMS_VERSION, 0, 1),
     known(LINK_VERSION, 0, 1),
     known(STORAGE_VERSION, 0, 1),
+    known(REMOTE_VERSION, 0, 1),
 ];
+
+impl KnownFeature {
+    /// Returns whether the feature stays off until its first use, so that a cluster which never uses it can be rolled back.
+    pub fn is_on_demand(&self) -> bool {
+        self.name == LINK_VERSION || self.name == REMOTE_VERSION
+    }
+}
 
 const fn known(name: &'static str, first: i16, last: i16) -> KnownFeature {
     KnownFeature { name: Cow::Borrowed(name), levels: RangeInclusive::new(first, last) }

@@ -20,6 +20,7 @@
 //! Not included: decisions ([`crate::controller`]), and the transport of records (the crate `raft`).
 
 mod acl_filter;
+mod backup;
 pub mod codec;
 mod config_resource;
 mod diff;
@@ -37,28 +38,29 @@ mod snapshot_schedule;
 mod topic_ref;
 
 pub use acl_filter::{AclFilter, PatternFilter};
+pub use backup::Backup;
 pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
-    SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
+    REMOTE_VERSION, SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
     Acls, Anomaly, Broker, Brokers, Census, ConfigValues, Configs, Credentials, Entries, History,
-    Image, Links, MissedMarker, Partition, ProducerIds, QuotaValues, Quotas, Restored, Tokens,
-    Topic, Topics, Trash, TrashState, TrashedTopic, Users,
+    Image, Links, MissedMarker, Partition, ProducerIds, QuotaValues, Quotas, Remote, Restored,
+    Round, Tokens, Topic, Topics, Trash, TrashState, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};
 pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use reassignment::Reassignment;
 pub use record::{
-    AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
-    DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord, LinkedItemRecord,
-    LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord, PartitionRecord,
-    ProducerIdsRecord, PurgedTopicRecord, QuotaRecord, Record, RemoveBrokerRecord,
-    RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord, ScramCredentialRecord, TopicRecord,
-    TrashStateRecord, TrashTopicRecord,
+    AclRecord, BackupRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord,
+    ConfigRecord, DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord,
+    LinkedItemRecord, LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord,
+    PartitionRecord, ProducerIdsRecord, PurgedTopicRecord, QuotaRecord, Record, RemoteLogRecord,
+    RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord,
+    ScramCredentialRecord, TopicRecord, TrashStateRecord, TrashTopicRecord,
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;

@@ -13,6 +13,7 @@ use protocol::ids::{
     LeaderEpoch, NodeId, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
 };
 use protocol::sasl::scram::ScramHash;
+use storage::remote::RemoteUpdate;
 use uuid::Uuid;
 
 use super::codec::{CodecError, Field, Reader, structs};
@@ -342,6 +343,27 @@ records! {
         number: u64,
         /// The topic.
         id: TopicId,
+    }
+
+    /// A change to the part of a partition that is in the object store. This record and the next require the feature
+    /// `sapwood.remote.version`.
+    RemoteLog(RemoteLogRecord) = 26, since [30] {
+        /// The topic, which exists or is in the trash.
+        topic_id: TopicId,
+        /// The partition.
+        partition: PartitionIndex,
+        /// `None` removes the remote log.
+        update: Option<RemoteUpdate>,
+    }
+
+    /// The last round of a chain of backups.
+    Backup(BackupRecord) = 27, since [30] {
+        /// The chain.
+        chain: Uuid,
+        /// The number of the round.
+        round: u64,
+        /// The time at which it began.
+        time: TimestampMs,
     }
 }
 

@@ -6,6 +6,9 @@
 //! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest log
 //! start offset that the in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion
 //! survives any crash or election: no replica with a lower start can join the ISR.
+//!
+//! The start of an [uploaded](super::tier) log is in the metadata. Its leader first proposes the new one, and deletes nothing before it
+//! is committed.
 
 #![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
 
@@ -15,8 +18,12 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use storage::remote::RemoteLog;
 
-use super::retention::{Circumstances, Facts, Reason, Standing, deletable, next_deletion};
+use super::retention::{
+    Circumstances, Facts, Offload, Reason, Standing, deletable, next_deletion, next_offload,
+    wanted_local_start,
+};
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
 use crate::machine::Instant;
 
@@ -43,15 +50,29 @@ pub struct Deletion {
 impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
     pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
-        deletable(reason, &self.facts(broker), || self.log.segment_ages())
+        deletable(reason, &self.facts(broker), || self.segment_ages())
     }
 
     /// Returns a time before which retention has nothing to delete, unless the partition or its settings change. Blocks likewise.
     pub fn next_deletion(&self, broker: &Circumstances) -> Option<TimestampMs> {
-        next_deletion(&self.facts(broker), || self.log.segment_ages())
+        next_deletion(&self.facts(broker), || self.segment_ages())
+    }
+
+    /// Returns a time before which local retention has nothing to remove, likewise.
+    pub fn next_offload(&self, broker: &Circumstances) -> Option<TimestampMs> {
+        broker.policy.tail?;
+        next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
+    }
+
+    /// Returns the highest local start that an [offload](Self::offload) could reach without another upload.
+    pub fn offloadable(&self) -> Offset {
+        let local_start = self.log.start_offset();
+        self.tier().map_or(local_start, |tier| tier.covered_from(local_start))
     }
 
     fn facts(&self, broker: &Circumstances) -> Facts {
+        let offsets = self.offsets();
+        let has_history = offsets.start < offsets.local_start;
         Facts {
             broker: *broker,
             standing: match self.leader() {
@@ -60,8 +81,10 @@ impl<W: Waiter> Partition<W> {
                 Err(code) => Standing::Follower(code),
             },
             is_damaged: self.log.suspect_from().is_some(),
-            offsets: self.offsets(),
-            bytes: self.log.size_bytes(),
+            offsets,
+            // Only a limit needs the sum over all runs.
+            bytes: broker.policy.retention_bytes.map_or(0, |_| self.size_bytes()),
+            is_unlisted: has_history && self.tier().is_some_and(|tier| !tier.is_listed()),
         }
     }
 
@@ -71,17 +94,74 @@ impl<W: Waiter> Partition<W> {
         reason: Reason,
         broker: &Circumstances,
     ) -> Result<Range<Offset>, ErrorCode> {
-        let deleted = self.log.start_offset()..self.deletable(reason, broker)?;
-        if !deleted.is_empty() {
-            self.log.advance_start(deleted.end).expect("the rule stays within the log");
-            self.high_watermark = self.high_watermark.max(deleted.end);
-            self.settle();
+        let allowed = self.deletable(reason, broker)?;
+        let start = self.decided_start();
+        if allowed > start {
+            match self.used_tier() {
+                Some(tier) => tier.wanted_start = allowed,
+                None => self.advance_local_start(allowed),
+            }
             if matches!(reason, Reason::Pressure(_)) {
                 // Each replica must report again that this was not enough.
                 self.pressures.clear();
             }
         }
-        Ok(deleted)
+        Ok(start..allowed.max(start))
+    }
+
+    /// Returns the log start, including the deletions that wait for the metadata.
+    pub fn decided_start(&self) -> Offset {
+        self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
+    }
+
+    /// Removes the local copies of the uploaded records that a reason asks for, and returns their offsets. The upload of the others
+    /// becomes urgent. Blocks.
+    pub fn offload(&mut self, reason: Offload, broker: &Circumstances) -> Range<Offset> {
+        let local_start = self.log.start_offset();
+        let facts = (&self.facts(broker), self.log.size_bytes());
+        let wanted = wanted_local_start(reason, facts, || self.log.segment_ages());
+        if wanted == local_start {
+            return local_start..local_start;
+        }
+        let Some(tier) = self.begin_tier() else { return local_start..local_start };
+        tier.awaited = tier.awaited.max(wanted);
+        let covered = self.offloadable();
+        // A part of a segment frees no space.
+        let bases = self.log.segments().map(|segment| segment.base_offset);
+        let whole = bases.take_while(|base| *base <= covered).last().unwrap_or(local_start);
+        let allowed = if wanted <= covered { wanted } else { whole.max(local_start) };
+        self.advance_local_start(allowed);
+        local_start..allowed
+    }
+
+    /// Moves the start of the local log forward. The caller has asked the rule, or follows a log start that the rule has allowed.
+    pub(super) fn advance_local_start(&mut self, start: Offset) {
+        let start = start.min(self.log.end_offset());
+        if start > self.log.start_offset() {
+            self.log.advance_start(start).expect("it is within the log");
+            self.high_watermark = self.high_watermark.max(start);
+            self.settle();
+        }
+    }
+
+    /// Discards the whole log of a replica that is about to lead, if it [conflicts](Self::conflicts_with) with the remote log. It then
+    /// begins where that ends. Blocks.
+    pub fn continue_remote(
+        &mut self,
+        remote: &RemoteLog,
+        lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
+    ) -> Result<(), TruncationError> {
+        if !self.conflicts_with(remote) {
+            return Ok(());
+        }
+        if self.leader().is_ok() {
+            // Another broker has led in an epoch that this one never saw.
+            self.go_offline(ErrorCode::NotLeaderOrFollower);
+        }
+        let restarted = self.log.truncate_fully_and_start_at(remote.end(), lower_checkpoints);
+        self.high_watermark = self.log.start_offset();
+        self.settle_truncation();
+        Ok(restarted?)
     }
 
     /// Returns the handle with which a request waits until the records before `start` are deleted on all replicas.
@@ -91,7 +171,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Deletes the records that the original of this copy has deleted. Its log begins at `start`.
     pub(super) fn follow_start(&mut self, start: Offset) {
-        if start > self.log.start_offset() {
+        if start > self.decided_start() {
             let deleted = self.delete(Reason::Leader(start), &Circumstances::default());
             deleted.expect("only requests fail");
         }
@@ -109,6 +189,10 @@ impl<W: Waiter> Partition<W> {
         }
         let restarted = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
         self.high_watermark = self.log.start_offset();
+        let local_start = self.log.start_offset();
+        if let Some(tier) = self.used_tier() {
+            tier.wanted_start = tier.wanted_start.max(local_start);
+        }
         self.settle();
         Ok(restarted.map(|()| start)?)
     }
@@ -134,7 +218,10 @@ impl<W: Waiter> Partition<W> {
     /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if it is not the leader.
     pub fn low_watermark(&self) -> Offset {
         match &self.role {
-            Role::Leader(leader) => leader.lowest_start(self.start_on_disk()),
+            Role::Leader(leader) => {
+                let start = self.tier().map_or(Offset(i64::MAX), |_| self.offsets().start);
+                leader.lowest_start(self.start_on_disk()).min(start)
+            }
             Role::Follower(_) | Role::Offline(_) => self.start_on_disk(),
         }
     }

@@ -17,7 +17,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::log::{AbortedSearch, ReadLimits, ReadPlan};
 
 use super::leader::check_epoch;
-use super::{Isolation, Offsets, Partition, Waiter, WaiterId, Watch};
+use super::{Isolation, Offsets, Partition, RemotePlan, Waiter, WaiterId, Watch};
 
 /// The part of a fetch that concerns one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,6 +98,8 @@ pub struct Fetch {
 pub struct Fetched {
     /// The planned read. `None` if there are no records at that offset yet, or the logs have diverged.
     pub plan: Option<ReadPlan>,
+    /// The planned read from the store, instead of `plan`, if a consumer asks for records before the local start.
+    pub remote: Option<Box<RemotePlan>>,
     /// The partition's offsets at the time of the fetch.
     pub offsets: Offsets,
     /// The point where the logs diverge: the largest epoch that both logs have, and its end offset in this broker's log.
@@ -171,6 +173,18 @@ impl FetchPass {
         fetched
     }
 
+    /// Counts the bytes that a [remote plan](Fetched::remote) has yielded. They are 0 if its first batch does not fit.
+    pub fn note_remote(&mut self, bytes: usize) {
+        self.bytes += bytes;
+        // More records follow those of the history.
+        self.is_urgent |= self.bytes > 0;
+    }
+
+    /// Returns whether the pass has found no records.
+    pub fn is_empty(&self) -> bool {
+        self.bytes == 0
+    }
+
     /// Returns whether to answer the reader now instead of waiting for more.
     pub fn is_enough(&self) -> bool {
         self.is_urgent || !self.may_wait || self.bytes >= self.limits.bytes_min
@@ -190,8 +204,16 @@ impl<W: Waiter> Partition<W> {
         }
         let (offsets, is_sync_awaited) = (self.offsets(), self.is_sync_awaited());
         let nothing = |diverging| {
-            let (plan, preferred_replica, aborted) = (None, None, None);
-            Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted }
+            let (plan, remote, preferred_replica, aborted) = (None, None, None, None);
+            Fetched {
+                plan,
+                remote,
+                offsets,
+                diverging,
+                is_sync_awaited,
+                preferred_replica,
+                aborted,
+            }
         };
         let diverging = match reader {
             Reader::Replica { id, .. } => self.follower_divergence(*id, wanted),
@@ -202,8 +224,10 @@ impl<W: Waiter> Partition<W> {
         }
         let up_to = match reader {
             Reader::Consumer(isolation) => offsets.visible(*isolation),
-            // A follower below the log start must restart its log there.
-            Reader::Replica { .. } if wanted.from < offsets.start => return Ok(nothing(None)),
+            // A follower below the local start must restart its log there.
+            Reader::Replica { .. } if wanted.from < offsets.local_start => {
+                return Ok(nothing(None));
+            }
             Reader::Replica { .. } if self.following().is_some() => offsets.high_watermark,
             Reader::Replica { .. } => offsets.end,
         };
@@ -212,18 +236,19 @@ impl<W: Waiter> Partition<W> {
         if wanted.from < offsets.start || (wanted.from > offsets.end && !may_be_ahead()) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        let plan = if wanted.from < up_to && (wanted.bytes_max > 0 || *at_least_one) {
-            let limits =
-                ReadLimits { max_bytes: wanted.bytes_max, up_to, at_least_one: *at_least_one };
-            let plan = self.log().read(wanted.from, limits);
-            Some(plan.map_err(|_| ErrorCode::OffsetOutOfRange)?)
-        } else {
-            None
-        };
-        let wants_committed = *reader == Reader::Consumer(Isolation::ReadCommitted);
-        let aborted =
-            (wants_committed && plan.is_some()).then(|| self.log().aborted_from(wanted.from));
-        Ok(Fetched { plan, aborted, ..nothing(None) })
+        if wanted.from >= up_to || (wanted.bytes_max == 0 && !*at_least_one) {
+            return Ok(nothing(None));
+        }
+        let limits = ReadLimits { max_bytes: wanted.bytes_max, up_to, at_least_one: *at_least_one };
+        let wants_aborted = *reader == Reader::Consumer(Isolation::ReadCommitted);
+        if let Some(plan) = self.plan_remote(wanted.from) {
+            let limits = ReadLimits { up_to: offsets.local_start, ..limits };
+            let remote = Some(Box::new(RemotePlan { limits, wants_aborted, ..plan }));
+            return Ok(Fetched { remote, ..nothing(None) });
+        }
+        let plan = self.log().read(wanted.from, limits).map_err(|_| ErrorCode::OffsetOutOfRange)?;
+        let aborted = wants_aborted.then(|| self.log().aborted_from(wanted.from));
+        Ok(Fetched { plan: Some(plan), aborted, ..nothing(None) })
     }
 
     /// Redirects a consumer to one of the `near` replicas, if one of them has the wanted offset.
@@ -231,10 +256,12 @@ impl<W: Waiter> Partition<W> {
         let replicas = self.leader().ok()?.replicas();
         let offsets = self.offsets();
         let preferred_replica = replicas.readable_at(near, wanted.from);
-        let preferred_replica = Some(preferred_replica.filter(|_| wanted.from >= offsets.start)?);
+        let preferred_replica =
+            Some(preferred_replica.filter(|_| wanted.from >= offsets.local_start)?);
         let (plan, diverging, aborted) = (None, None, None);
         Some(Fetched {
             plan,
+            remote: None,
             offsets,
             diverging,
             is_sync_awaited: false,

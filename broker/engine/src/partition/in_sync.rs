@@ -85,7 +85,7 @@ impl<W: Waiter> Partition<W> {
     fn position(&self) -> Option<LeaderPosition> {
         let leader = self.leader().ok()?;
         let (epoch_start, acknowledged) = (leader.epoch_start(), leader.acknowledged);
-        let Offsets { start, end, high_watermark, .. } = self.offsets();
+        let Offsets { local_start: start, end, high_watermark, .. } = self.offsets();
         Some(LeaderPosition { start, end, epoch_start, high_watermark, acknowledged })
     }
 

@@ -8,6 +8,7 @@
 //! - The leader epoch is above every epoch in the log. A client that has read a later epoch would treat the metadata as stale.
 //! - Within one leader epoch, nothing is appended after a truncation. The next epoch resets the progress of the followers, and makes
 //!   consumers check their positions (KIP-320).
+//! - Uploaded records are never truncated.
 
 use std::io;
 
@@ -87,14 +88,22 @@ impl<W: Waiter> Partition<W> {
     /// Returns the position of the copy, or `None` unless the partition [is linked](Self::is_linked).
     pub fn copy_position(&self) -> Option<CopyPosition> {
         let (linked, leader_epoch) = (self.linked?, self.leader().ok()?.epoch());
-        let end = self.log.end_offset();
-        let has_records = self.log.start_offset() < end;
         Some(CopyPosition {
             leader_epoch,
-            end,
-            last_epoch: if has_records { self.log.latest_epoch() } else { LeaderEpoch::NONE },
+            end: self.log.end_offset(),
+            last_epoch: self.last_record_epoch(),
             is_truncated: linked.truncated_in == Some(leader_epoch),
         })
+    }
+
+    /// Returns the epoch of the last record, which may be only in the store; [`LeaderEpoch::NONE`] if there is none.
+    fn last_record_epoch(&self) -> LeaderEpoch {
+        let end = self.log.end_offset();
+        match self.tier() {
+            _ if self.decided_start() >= end => LeaderEpoch::NONE,
+            Some(tier) if self.log.start_offset() == end => tier.log().last_epoch,
+            _ => self.log.latest_epoch(),
+        }
     }
 
     /// Appends the records that the source has returned for the position `at`, and follows its log start. Returns the bytes appended.
@@ -110,8 +119,8 @@ impl<W: Waiter> Partition<W> {
         let known = self.source_end().unwrap_or(source.end);
         self.linked.get_or_insert_default().source_end =
             Some((at.leader_epoch, known.min(source.end)));
-        let records =
-            with_local_epochs(source.records, source.epoch_shift, self.log.latest_epoch());
+        let latest = self.log.latest_epoch().max(at.last_epoch);
+        let records = with_local_epochs(source.records, source.epoch_shift, latest);
         let epochs =
             batches(records.clone()).flatten().map(|batch| batch.header().partition_leader_epoch);
         if let Some(epoch) = epochs.max().filter(|epoch| *epoch >= at.leader_epoch) {
@@ -136,7 +145,21 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
     pub fn diverges_at(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
-        Some(self.agreed_end(epoch, end)).filter(|agreed| *agreed < self.log.end_offset())
+        let (agreed, own_end) = (self.agreed_end(epoch, end), self.log.end_offset());
+        // Without local records, the ends of earlier epochs are unknown. The source lacks at least the last record.
+        if self.log.start_offset() == own_end && epoch < self.last_record_epoch() {
+            return Some(agreed.min(Offset(own_end.get() - 1)));
+        }
+        (agreed < own_end).then_some(agreed)
+    }
+
+    /// Returns whether a truncation to `offset` spares all uploaded records, and leaves a local one that shows where the logs agree.
+    pub fn can_continue_from(&self, offset: Offset) -> bool {
+        offset > self.log.start_offset().max(self.decided_start()) && !self.is_uploaded(offset)
+    }
+
+    fn is_uploaded(&self, offset: Offset) -> bool {
+        self.tier().is_some_and(|tier| offset < tier.reach())
     }
 
     /// Makes the log end at `offset`. A lower offset removes records that the source has lost. A higher one discards the log, because the
@@ -152,6 +175,9 @@ impl<W: Waiter> Partition<W> {
         }
         if offset > at.end {
             return self.start_over(offset, lower_checkpoints);
+        }
+        if self.is_uploaded(offset) {
+            return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
         }
         self.linked = Some(Linked { truncated_in: Some(at.leader_epoch), source_end: None });
         let aligned = self.log.truncate_to(offset, lower_checkpoints);
@@ -193,6 +219,7 @@ mod tests {
     use protocol::ids::NodeId;
 
     use storage::producer::Origin;
+    use storage::remote::{RemoteLog, Span, SpanId};
 
     use super::super::Leadership;
     use super::super::tests::trim;
@@ -322,5 +349,38 @@ mod tests {
         assert_eq!(trim(&mut partition, 0), Err(ErrorCode::PolicyViolation));
         partition.set_linked(false);
         assert_eq!(append(&mut partition), Ok(()));
+    }
+
+    /// Returns a copy with three records of epoch 2, of which the store has those before `end`.
+    fn uploaded(end: i64) -> Replica {
+        let mut partition = linked(5);
+        for offset in 0..3 {
+            copy(&mut partition, offset, 2, 0).expect("copied");
+        }
+        let id = SpanId { epoch: LeaderEpoch(4), number: 1 };
+        let spans = [Span { id, first: Offset::ZERO, end: Offset(end) }].into();
+        let remote = RemoteLog { start: Offset::ZERO, last_epoch: LeaderEpoch(2), spans };
+        partition.take_over_remote(Some(&remote));
+        partition
+    }
+
+    #[test]
+    fn uploaded_records_are_never_truncated() {
+        let mut partition = uploaded(2);
+        assert_eq!([1, 2].map(|offset| partition.can_continue_from(Offset(offset))), [false, true]);
+        let at = partition.copy_position().expect("the partition is linked");
+        partition.align_with_source(at, Offset(1), |_| Ok(())).expect_err("it is uploaded");
+        assert_eq!(partition.copy_position(), Some(at));
+        partition.align_with_source(at, Offset(2), |_| Ok(())).expect("truncated");
+    }
+
+    #[test]
+    fn a_copy_whose_records_are_all_in_the_store_is_still_compared_with_its_source() {
+        let mut partition = uploaded(3);
+        partition.advance_local_start(Offset(3));
+        assert_eq!(partition.copy_position().map(|at| at.last_epoch), Some(LeaderEpoch(2)));
+        assert_eq!(partition.diverges_at(LeaderEpoch(2), Offset(9)), None);
+        assert_eq!(partition.diverges_at(LeaderEpoch(1), Offset(9)), Some(Offset(2)));
+        assert!(!partition.can_continue_from(Offset(2)));
     }
 }

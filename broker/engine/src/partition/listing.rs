@@ -3,14 +3,21 @@
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::log::TimestampSearch;
+use storage::remote::RemoteLog;
 
-use super::{Isolation, Partition, Waiter};
+use super::{Isolation, Partition, Tier, Waiter};
 
 /// The offset that a ListOffsets request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetSpec {
     /// The log start offset.
     Earliest,
+    /// The first offset on the leader's disk (KIP-405).
+    EarliestLocal,
+    /// The last offset in the store (KIP-1005).
+    LatestTiered,
+    /// The first offset that is not in the store yet (KIP-1023).
+    EarliestPendingUpload,
     /// The end offset visible at this isolation level.
     Latest(Isolation),
     /// The record with the largest timestamp (KIP-734).
@@ -24,7 +31,7 @@ pub enum OffsetSpec {
 pub enum Listing {
     /// The result is known.
     Known(ListedOffset),
-    /// The log has to be searched. Results at or beyond `below` are ignored.
+    /// The segments have to be searched, after [the history](Partition::history_reaching). Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
         search: TimestampSearch,
@@ -50,23 +57,30 @@ impl<W: Waiter> Partition<W> {
         let leader = self.leader()?;
         let (epoch, offsets) = (leader.epoch(), self.offsets());
         // An earlier leader may have returned a higher end offset, and clients must never see the end offset decrease.
-        if spec != OffsetSpec::Earliest && offsets.high_watermark < leader.epoch_start() {
+        let depends_on_end = matches!(
+            spec,
+            OffsetSpec::Latest(_) | OffsetSpec::MaxTimestamp(_) | OffsetSpec::AtTime(..)
+        );
+        if depends_on_end && offsets.high_watermark < leader.epoch_start() {
             return Err(ErrorCode::OffsetNotAvailable);
         }
-        let end = |offset: Offset| {
-            let leader_epoch = self.log.epochs().epoch_at(offset).unwrap_or(epoch);
+        let known = |offset, leader_epoch| {
             Listing::Known(ListedOffset { timestamp: TimestampMs::NONE, offset, leader_epoch })
         };
+        let at = |offset: Offset| match offset < offsets.local_start {
+            true => known(offset, LeaderEpoch::NONE),
+            false => known(offset, self.log.epochs().epoch_at(offset).unwrap_or(epoch)),
+        };
+        let uploaded = self.tier().map(Tier::log).filter(|log| !log.spans.is_empty());
         Ok(match spec {
-            OffsetSpec::Earliest => end(offsets.start),
-            OffsetSpec::Latest(isolation) => {
-                let offset = self.visible(isolation);
-                Listing::Known(ListedOffset {
-                    timestamp: TimestampMs::NONE,
-                    offset,
-                    leader_epoch: epoch,
-                })
-            }
+            OffsetSpec::Earliest => at(offsets.start),
+            OffsetSpec::EarliestLocal => at(offsets.local_start),
+            OffsetSpec::LatestTiered => match uploaded {
+                Some(log) => known(log.end().plus(-1), log.last_epoch),
+                None => known(Offset(-1), LeaderEpoch::NONE),
+            },
+            OffsetSpec::EarliestPendingUpload => at(uploaded.map_or(offsets.start, RemoteLog::end)),
+            OffsetSpec::Latest(isolation) => known(self.visible(isolation), epoch),
             OffsetSpec::MaxTimestamp(isolation) => Listing::Search {
                 search: self.log.max_timestamp_offset(),
                 below: self.visible(isolation),

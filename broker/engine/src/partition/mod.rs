@@ -17,17 +17,20 @@ mod doubt;
 mod durability;
 mod fetch;
 mod follower;
+mod history;
 mod in_sync;
 mod leader;
 mod linked;
 mod listing;
 mod offsets;
 mod outline;
+mod pending;
 mod produce;
 mod recent_markers;
 mod replicas;
 mod restored;
 mod retention;
+mod tier;
 mod upkeep;
 mod waiters;
 
@@ -49,16 +52,19 @@ pub use deletion::Deletion;
 pub use doubt::{Comparison, Doubt, Verdict};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
+pub use history::RemotePlan;
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use linked::{CopyError, CopyPosition, SourceRecords};
 pub use listing::{ListedOffset, Listing, OffsetSpec};
 pub use offsets::Offsets;
 pub use outline::{Interest, Outline};
+pub use pending::PendingRecords;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
 pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
-pub use retention::{Circumstances, Policy, Reason};
+pub use retention::{Circumstances, Offload, Policy, Reason, Tail};
+pub use tier::{Tier, Upload};
 pub use upkeep::Upkeep;
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
@@ -82,6 +88,8 @@ pub struct Partition<W: Waiter> {
     role: Role,
     /// Set if the leader copies its records from the source of a link.
     linked: Option<Linked>,
+    /// Set if this broker leads, and the partition is uploaded to an object store.
+    tier: Option<Box<Tier>>,
     high_watermark: Offset,
     /// The latest log start offset in a checkpoint.
     start_on_disk: Offset,
@@ -142,6 +150,7 @@ impl<W: Waiter> Partition<W> {
             topic_id,
             role,
             linked: None,
+            tier: None,
             high_watermark,
             start_on_disk: log.start_offset(),
             synced_by_all: Offset::ZERO,
@@ -186,10 +195,11 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the current offsets.
     pub fn offsets(&self) -> Offsets {
-        let start = self.log.start_offset();
+        let local_start = self.log.start_offset();
         Offsets {
-            start,
-            last_stable: self.log.producers().last_stable_offset(self.high_watermark, start),
+            start: self.tier().map_or(local_start, |tier| tier.start(local_start)),
+            local_start,
+            last_stable: self.log.producers().last_stable_offset(self.high_watermark, local_start),
             high_watermark: self.high_watermark,
             end: self.log.end_offset(),
             durable: self.log.durable_offset(),
@@ -261,6 +271,9 @@ impl<W: Waiter> Partition<W> {
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, role) {
             self.past = Some(Box::new(PastLeadership { leader, offsets }));
         }
+        if self.leader().is_err() {
+            self.tier = None;
+        }
         self.waiters.release_all();
     }
 
@@ -322,11 +335,12 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the offsets at which a reader may start, in order: the start of each segment, and the high watermark.
+    /// Returns the offsets at which a reader may start, in order: the log start, the start of each segment, and the high watermark.
     pub fn segment_boundaries(&self) -> Result<Vec<Offset>, ErrorCode> {
         self.leader()?;
-        let Offsets { start, high_watermark, .. } = self.offsets();
-        let starts = self.log.segments().map(|segment| segment.base_offset.max(start));
+        let Offsets { start, local_start, high_watermark, .. } = self.offsets();
+        let local = self.log.segments().map(|segment| segment.base_offset.max(local_start));
+        let starts = (start < local_start).then_some(start).into_iter().chain(local);
         let mut boundaries: Vec<_> = starts.take_while(|base| *base < high_watermark).collect();
         boundaries.push(high_watermark);
         Ok(boundaries)

@@ -5,7 +5,7 @@ use protocol::ids::Offset;
 
 /// The offsets of a partition, which must stay in order:
 ///
-/// - `start ≤ last_stable ≤ high_watermark ≤ end`
+/// - `start ≤ local_start ≤ last_stable ≤ high_watermark ≤ end`
 /// - `flushed ≤ durable ≤ end`
 ///
 /// `durable` is independent of the high watermark: a record is *visible* once every in-sync replica has it, and
@@ -14,6 +14,8 @@ use protocol::ids::Offset;
 pub struct Offsets {
     /// The log start offset. Retention and DeleteRecords advance it.
     pub start: Offset,
+    /// The first offset on this broker's disk. Only a leader's can exceed `start`: it reads the records in between from the store.
+    pub local_start: Offset,
     /// The last stable offset: the start of the oldest open transaction, or else the high watermark. Bounds `read_committed`.
     pub last_stable: Offset,
     /// The exclusive upper bound of what consumers see: every in-sync replica has all records before it.
@@ -32,7 +34,8 @@ impl Offsets {
     /// Panics if the offsets are out of order: otherwise uncommitted records could be served, or committed ones hidden.
     pub fn check(&self) {
         assert!(
-            self.start <= self.last_stable
+            self.start <= self.local_start
+                && self.local_start <= self.last_stable
                 && self.last_stable <= self.high_watermark
                 && self.high_watermark <= self.end
                 && self.flushed <= self.durable

@@ -12,6 +12,7 @@ use super::{Offsets, Partition, Role, Waiter};
 pub struct Outline {
     service: Service,
     start: Offset,
+    local_start: Offset,
     last_stable: Offset,
     high_watermark: Offset,
     end: Offset,
@@ -61,7 +62,8 @@ impl Outline {
 impl<W: Waiter> Partition<W> {
     /// Returns the current outline.
     pub fn outline(&self) -> Outline {
-        let Offsets { start, last_stable, high_watermark, end, synced, .. } = self.offsets();
+        let Offsets { start, local_start, last_stable, high_watermark, end, synced, .. } =
+            self.offsets();
         let service = match &self.role {
             Role::Leader(leader) => Service::Leader {
                 epoch: leader.epoch(),
@@ -72,6 +74,6 @@ impl<W: Waiter> Partition<W> {
             Role::Offline(code) => Service::Offline(*code),
         };
         let reports = self.leader().map_or(0, |leader| leader.replicas().reports());
-        Outline { service, start, last_stable, high_watermark, end, synced, reports }
+        Outline { service, start, local_start, last_stable, high_watermark, end, synced, reports }
     }
 }

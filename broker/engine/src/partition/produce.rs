@@ -101,7 +101,7 @@ impl<W: Waiter> Partition<W> {
         if self.deferred.overtakes(first, self.log.producers(), now) {
             return Err(ProduceError::NotEnoughReplicas);
         }
-        let appended = match self.append(batches, now, origin) {
+        let mut appended = match self.append(batches, now, origin) {
             Err(error @ AppendError::Log(storage::log::AppendError::NoSpace(_))) => {
                 self.deferred.note(first, self.log.producers(), now);
                 return Err(error.into());
@@ -125,6 +125,9 @@ impl<W: Waiter> Partition<W> {
             self.park_for(&awaited, waiter);
             Some(awaited)
         });
+        if self.has_history() {
+            appended.log_start_offset = self.offsets().start;
+        }
         Ok(Produced { appended, awaited, wants_sync: self.log().config().wants_flushes() })
     }
 

@@ -11,6 +11,9 @@
 //!
 //! The last reason applies only to copies: followers, and leaders that copy over a link. The others apply only to the original, need
 //! `delete` in `cleanup.policy`, and end at the high watermark. Ages are those of the records' timestamps, as in Kafka.
+//!
+//! The runs of an uploaded log count like segments, so a deletion that needs ages or sizes waits until they are listed. An [`Offload`]
+//! removes only the local copies of records, and only of those that the store is known to have.
 
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TimestampMs};
@@ -35,6 +38,24 @@ pub enum Reason {
     Leader(Offset),
 }
 
+/// A reason to remove local records that the store has too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Offload {
+    /// `local.retention.ms` and `local.retention.bytes`.
+    Retention,
+    /// The disk of a replica is under pressure, or the records before this offset are damaged.
+    Before(Offset),
+}
+
+/// The limits of a tiered topic's local records. `None` stands for no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Tail {
+    /// `local.retention.ms`.
+    pub ms: Option<i64>,
+    /// `local.retention.bytes`.
+    pub bytes: Option<i64>,
+}
+
 /// The choices of a topic's owner. `None` stands for −1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Policy {
@@ -48,6 +69,8 @@ pub struct Policy {
     pub budget_bytes: Option<i64>,
     /// `retention.min.ms`.
     pub min_ms: Option<i64>,
+    /// Set if the topic has `remote.storage.enable`.
+    pub tail: Option<Tail>,
 }
 
 /// The facts that only the broker knows.
@@ -84,8 +107,10 @@ pub(super) struct Facts {
     /// True if the log is suspect, so that its sizes and timestamps may be wrong.
     pub(super) is_damaged: bool,
     pub(super) offsets: Offsets,
-    /// The size of all segments.
+    /// The size of all segments, and of the runs before them.
     pub(super) bytes: u64,
+    /// True if the log begins with runs whose ages and sizes are unknown.
+    pub(super) is_unlisted: bool,
 }
 
 impl Facts {
@@ -105,7 +130,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     facts: &Facts,
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
-    let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
+    let Facts { broker, standing, is_damaged, is_unlisted, offsets, .. } = *facts;
     let Circumstances { policy, date, is_undeleted, is_space_short, lacks_room } = broker;
     let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
     let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
@@ -127,7 +152,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
             Some(wanted)
         }
         (Reason::Request(_), _) => return Err(ErrorCode::OffsetOutOfRange),
-        _ if is_damaged => None,
+        _ if is_damaged || is_unlisted => None,
         (Reason::Age, _) if is_undeleted && !is_space_short => None,
         (Reason::Age, _) => policy.retention_ms.and_then(older_than),
         (Reason::Size, _) => {
@@ -145,6 +170,44 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
 }
 
+/// Returns the local start that `reason` asks for, whether or not those records are uploaded yet. `segments` lists the local segments,
+/// whose size is `local_bytes`.
+pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
+    reason: Offload,
+    (facts, local_bytes): (&Facts, u64),
+    segments: impl Fn() -> S,
+) -> Offset {
+    let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
+    let Offsets { local_start, high_watermark, .. } = offsets;
+    let tail = broker.policy.tail.filter(|_| !matches!(standing, Standing::Follower(_)));
+    let wanted = tail.and_then(|tail| match reason {
+        Offload::Before(wanted) => Some(wanted),
+        Offload::Retention if is_damaged => None,
+        Offload::Retention => {
+            let time = broker.date.zip(tail.ms).map(|(date, ms)| date.get().saturating_sub(ms));
+            let excess = tail.bytes.and_then(|limit| local_bytes.checked_sub(limit as u64));
+            let by_age = time.and_then(|time| end_of_older(segments(), local_start, time));
+            by_age.max(excess.and_then(|excess| end_within(segments(), excess)))
+        }
+    });
+    wanted.map_or(local_start, |wanted| wanted.clamp(local_start, high_watermark))
+}
+
+/// Returns a time before which local retention asks for no more, like [`next_deletion`].
+pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
+    (facts, local_bytes): (&Facts, u64),
+    segments: impl Fn() -> S,
+) -> Option<TimestampMs> {
+    let is_leader = !matches!(facts.standing, Standing::Follower(_));
+    let tail = facts.broker.policy.tail.filter(|_| is_leader)?;
+    let local_start = facts.offsets.local_start;
+    if wanted_local_start(Offload::Retention, (facts, local_bytes), &segments) > local_start {
+        return Some(TimestampMs(0));
+    }
+    let (ms, oldest) = (tail.ms?, segments().find(|it| it.end > local_start)?);
+    Some(TimestampMs(oldest.youngest.map_or(0, |time| time.get().saturating_add(ms))))
+}
+
 /// Returns a time before which neither age nor size deletes anything, unless the log or its settings change. `None` stands for never. A
 /// time in the past means that the deletion waits for something else, such as a trusted clock.
 pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
@@ -157,7 +220,8 @@ pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     if facts.standing != Standing::Original || !is_limited || start == end {
         return None;
     }
-    let Some(youngest) = segments().find(|it| it.end > start).and_then(|it| it.youngest) else {
+    let oldest = segments().find(|it| it.end > start).filter(|_| !facts.is_unlisted);
+    let Some(youngest) = oldest.and_then(|it| it.youngest) else {
         return Some(TimestampMs(0));
     };
     let is_too_large = excess.and_then(|excess| end_within(segments(), excess)) > Some(start);
@@ -214,6 +278,7 @@ mod tests {
     /// Returns facts with which each reason of the original deletes up to offset 60.
     fn willing() -> Facts {
         let policy = Policy {
+            tail: Some(Tail { ms: Some(125), bytes: Some(45) }),
             deletes: true,
             retention_ms: Some(135),
             retention_bytes: Some(35),
@@ -225,6 +290,7 @@ mod tests {
         Facts {
             broker: Circumstances { policy, date, lacks_room: true, ..Circumstances::default() },
             standing: Standing::Original,
+            is_unlisted: false,
             is_damaged: false,
             offsets: Offsets { last_stable, high_watermark, end, ..Offsets::default() },
             bytes: 100,
@@ -245,6 +311,8 @@ mod tests {
         ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
         ("a link", |it| it.standing = Standing::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
         ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
+        ("unlisted runs", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
+        ("a history", |it| it.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
         ("an undelete", |it| it.broker.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
         ("an undelete on a full disk", |it| (it.broker.is_undeleted, it.broker.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
         ("a transaction", |it| it.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
@@ -271,6 +339,34 @@ mod tests {
         }
     }
 
+    type OffloadFact = (&'static str, fn(&mut Facts), [i64; 2]);
+
+    /// Each fact, with the local start that local retention asks for, and that of a disk under pressure.
+    #[rustfmt::skip]
+    const OFFLOAD_TABLE: &[OffloadFact] = &[
+        ("none", |_| {}, [70, 90]),
+        ("no tiering", |it| it.broker.policy.tail = None, [0, 0]),
+        ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [0, 0]),
+        ("a link", |it| it.standing = Standing::Linked, [70, 90]),
+        ("damage", |it| it.is_damaged = true, [0, 90]),
+        ("a clock in doubt", |it| it.broker.date = None, [50, 90]),
+        ("a slow follower", |it| it.offsets.high_watermark = Offset(45), [45, 45]),
+        ("an earlier offload", |it| it.offsets.local_start = Offset(80), [80, 90]),
+        ("young records", |it| it.broker.policy.min_ms = Some(165), [70, 90]),
+        ("no limits", |it| it.broker.policy.tail = Some(Tail::default()), [0, 90]),
+    ];
+
+    #[test]
+    fn every_offload_meets_every_fact() {
+        for (fact, change, expected) in OFFLOAD_TABLE {
+            let mut facts = willing();
+            change(&mut facts);
+            let wanted = |reason| wanted_local_start(reason, (&facts, 100), segments).get();
+            let reasons = [Offload::Retention, Offload::Before(Offset(90))];
+            assert_eq!(reasons.map(wanted), *expected, "{fact}");
+        }
+    }
+
     #[test]
     fn no_combination_of_facts_lets_the_broker_delete_what_one_of_them_forbids() {
         for chosen in 0..1_u32 << TABLE.len() {
@@ -282,7 +378,8 @@ mod tests {
             let most = age.max(size).max(budget).max(pressure);
             assert!(most <= offsets.high_watermark.get(), "{facts:?}");
             assert!(budget.max(pressure) <= offsets.last_stable.get(), "{facts:?}");
-            let is_barred = facts.is_damaged || facts.standing != Standing::Original;
+            let is_barred =
+                facts.is_damaged || facts.is_unlisted || facts.standing != Standing::Original;
             assert!(most <= 0 || (!is_barred && broker.policy.deletes), "{facts:?}");
             assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
             let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);

@@ -51,7 +51,7 @@ fn append(partition: &mut Partition<Woken>) {
     partition.append(vec![batch], TimestampMs(0), origin).expect("appended");
 }
 
-fn wanted(from: i64) -> PartitionRequest {
+pub(super) fn wanted(from: i64) -> PartitionRequest {
     let (leader_epoch, last_fetched_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
     let (bytes_max, synced) = (1 << 20, Offset::ZERO);
     PartitionRequest {
@@ -65,7 +65,7 @@ fn wanted(from: i64) -> PartitionRequest {
     }
 }
 
-const READER: Reader = Reader::Consumer(Isolation::ReadUncommitted);
+pub(super) const READER: Reader = Reader::Consumer(Isolation::ReadUncommitted);
 
 fn pass(bytes_min: usize, bytes_max: usize) -> FetchPass {
     FetchPass::new(FetchLimits { bytes_min, bytes_max, reader: READER, followers_serve: false })

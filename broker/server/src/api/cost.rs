@@ -73,6 +73,7 @@ impl Growth {
             | ApiKey::DescribeTopicPartitions
             | ApiKey::DescribeTransactions
             | ApiKey::DescribeUserScramCredentials
+            | ApiKey::ListBackups
             | ApiKey::ListClients
             | ApiKey::ListConfigResources
             | ApiKey::ListDeletedTopics

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use client::health::unread;
 use config::TopicConfig;
+use engine::partition::Offsets;
 use futures::future::{join, join_all};
 use protocol::extension::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 use protocol::ids::{NodeId, Offset, PartitionIndex};
@@ -100,13 +101,20 @@ impl Broker {
 
     fn tail(&self, hosted: &HostedPartition, config: &TopicConfig, from: Offset) -> Option<Tail> {
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
-        let last_stable = partition.offsets().last_stable;
-        let search = partition.log().first_unread(from, partition.offsets().high_watermark);
-        drop(partition);
+        let Offsets { start, local_start, last_stable, high_watermark, .. } = partition.offsets();
+        let unread = if from.max(start) < local_start {
+            let unread = partition.unread_in_history(from.max(start))?;
+            drop(partition);
+            Some(unread)
+        } else {
+            let search = partition.log().first_unread(from, high_watermark);
+            drop(partition);
+            search.run().ok()?
+        };
         let now = self.date().get();
         let rate = self.write_rate(hosted) as i64;
         let policy = self.partitions.policy(&hosted.id.topic, config);
-        let first = search.run().ok()?.map(|unread| {
+        let first = unread.map(|unread| {
             let later_bytes = unread.later_bytes as i64;
             let until_older = |ms| unread.youngest.get().saturating_add(ms).saturating_sub(now);
             let kept = policy.min_ms.map(until_older);

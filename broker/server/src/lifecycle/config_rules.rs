@@ -47,7 +47,7 @@ impl ConfigRules for Rows {
 
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
         let checked = match target(resource) {
-            Target::Topic => alter::check_together(values),
+            Target::Topic => alter::check_together(&resource.name, values, self.0.load().broker()),
             Target::Group => alter::check_group_together(values, self.0.load().broker()),
             _ => Ok(()),
         };
@@ -74,6 +74,8 @@ impl ConfigRules for Rows {
             allows_unclean: config.unclean_leader_election_enable,
             min_insync_replicas: config.min_insync_replicas,
             is_protected: config.deletion_protection,
+            is_tiered: config.remote_storage_enable,
+            deletes_on_disable: config.remote_log_delete_on_disable,
         }
     }
 }

@@ -159,7 +159,7 @@ fn trash(
             partition: id.clone(),
             topic_id: task.topic_id,
             complete_at: is_complete.then_some(task.deleted_at),
-            start: offset(|it| it.start),
+            start: offset(|it| it.local_start),
             high_watermark: offset(|it| it.high_watermark),
             end: offset(|it| it.flushed),
         }

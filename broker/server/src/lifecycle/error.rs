@@ -40,6 +40,9 @@ pub enum StartError {
         /// The system's error.
         error: io::Error,
     },
+    /// The settings of the object store are invalid.
+    #[error("{0}")]
+    Store(String),
     /// The audit log cannot be written.
     #[error("cannot write the audit log {0}")]
     Audit(String),

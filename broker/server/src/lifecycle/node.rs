@@ -34,7 +34,7 @@ use crate::logs::sync::flushers;
 use crate::logs::sync::wake_queue::WakeQueue;
 use crate::net::tls;
 use crate::telemetry::Metrics;
-use crate::{coordinators, link, queues, replication};
+use crate::{backups, coordinators, link, queues, replication};
 
 /// The epoch of a node that is not a broker.
 const NOT_REGISTERED: i64 = -1;
@@ -197,6 +197,7 @@ impl Node {
         tasks.vital("the metadata reconciler", reconciler.run());
         replication::start(broker, &tasks);
         coordinators::start(broker, &tasks);
+        backups::start(broker, &tasks);
         queues::start(broker, &tasks);
         link::start(broker, &tasks);
         broker.partitions.start(&tasks, &broker.access.quotas.stored);

@@ -10,6 +10,7 @@ use raft::RaftHost;
 use crate::Broker;
 use crate::access::Access;
 use crate::api::RecordResources;
+use crate::backups::Backups;
 use crate::coordinators::Coordinators;
 use crate::coordinators::coordinator_map::Services;
 use crate::link::Links;
@@ -100,6 +101,7 @@ impl Parts {
             partitions,
             access: Arc::new(Access::new(config, platform.clock)),
             coordinators: Coordinators::new(config, services),
+            backups: Backups::default(),
             replication: Replication::default(),
             shares: Shares::default(),
             links: Links { sources, switching: Switching::default() },

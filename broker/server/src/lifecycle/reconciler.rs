@@ -287,8 +287,16 @@ impl Reconciler {
             }
             hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
         }
+        let is_new = !held.leader().is_ok_and(|leader| leader.epoch() >= *epoch);
+        let remote = image.remote().log(hosted.key());
+        if let Some(remote) = remote.filter(|remote| is_new && held.conflicts_with(remote)) {
+            drop(held);
+            self.broker.partitions.continue_remote(&hosted, remote)?;
+            held = lock(&hosted)?;
+        }
         held.set_linked(image.links().is_copy(hosted.topic_id));
         held.become_leader(leadership.clone(), now);
+        self.broker.partitions.take_over_remote(image, &hosted, &mut held);
         self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut held);
         drop(held);
         if !leadership.eligible.is_empty() {

@@ -8,7 +8,7 @@ use protocol::ids::TopicName;
 use tracing::warn;
 
 use super::reconciler::{Reconciler, lock};
-use crate::logs::topic::{LogSettings, log_config};
+use crate::logs::topic::{LogSettings, log_config, tail};
 
 impl Reconciler {
     /// Visits the topics without overrides only if the settings of their logs change, and the others only if any default does.
@@ -126,4 +126,8 @@ fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
         || new.retention_topic_bytes != old.retention_topic_bytes
         || new.retention_min_ms != old.retention_min_ms
         || new.cleanup_policy.delete != old.cleanup_policy.delete
+        || tail(new) != tail(old)
+        // Retention's visit also gives up a remote log that is no longer wanted.
+        || new.remote_backup_enable != old.remote_backup_enable
+        || new.cleanup_policy.compact != old.cleanup_policy.compact
 }

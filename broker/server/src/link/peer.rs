@@ -110,7 +110,8 @@ fn progress(
     let partition = broker.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
     let (offsets, producers) = (partition.offsets(), partition.log().producers());
     let coordinator_epoch = producers.iter().map(|(_, state)| state.coordinator_epoch).max();
-    let durable = offsets.acknowledged(partition.log().config().write_caching).max(offsets.start);
+    let durable =
+        offsets.acknowledged(partition.log().config().write_caching).max(offsets.local_start);
     drop(partition);
     if is_drained && durable < offsets.end {
         broker.partitions.flush_queue.enqueue(hosted);

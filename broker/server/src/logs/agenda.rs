@@ -13,7 +13,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -40,6 +40,8 @@ const REVIEW_PAUSE: Duration = Duration::from_secs(10);
 pub(crate) struct Agendas {
     by_dir: Vec<Agenda>,
     next_number: AtomicU64,
+    /// The chores that this broker has a task for.
+    chores: u16,
 }
 
 /// The partitions of one log dir that each chore must visit. No other lock is taken under these.
@@ -48,7 +50,7 @@ struct Agenda {
     listed: Mutex<[Listed; CHORES]>,
     deadlines: Mutex<[Deadlines; CHORES]>,
     /// The chores whose next pass must review every partition.
-    outdated: AtomicU8,
+    outdated: AtomicU16,
 }
 
 /// Partitions, by their [numbers](Enrolment::number).
@@ -69,19 +71,21 @@ pub(super) enum Chore {
     Cooling,
     /// Syncs the records for which no request has asked for a sync.
     Sync,
+    /// Looks for runs to upload, to list and to propose, if the broker has a store.
+    Upload,
     /// Reports the replicas that are in doubt or poisoned. Only a review makes it due.
     Condition,
 }
 
 const CHORES: usize = Chore::Condition as usize + 1;
-const ALL_CHORES: u8 = (1 << CHORES) - 1;
+const ALL_CHORES: u16 = (1 << CHORES) - 1;
 
 /// The chores that depend on the records of a partition, or on the settings.
-const LOG_CHORES: u8 = ALL_CHORES & !Chore::Condition.bit();
+const LOG_CHORES: u16 = ALL_CHORES & !Chore::Condition.bit();
 
 impl Chore {
-    const fn bit(self) -> u8 {
-        1 << self as u8
+    const fn bit(self) -> u16 {
+        1 << self as u16
     }
 }
 
@@ -100,7 +104,7 @@ pub(super) struct Enrolment {
     number: u64,
     pub(super) hosted: Weak<HostedPartition>,
     /// The chores that need not hear of a change: they have listed or dismissed the partition.
-    informed: AtomicU8,
+    informed: AtomicU16,
 }
 
 /// A chore's visit to a partition. Unless the visit is ended, the partition stays due.
@@ -114,9 +118,10 @@ pub(super) struct Visit {
 }
 
 impl Agendas {
-    pub(super) fn new(log_dirs: usize) -> Arc<Self> {
+    pub(super) fn new(log_dirs: usize, has_store: bool) -> Arc<Self> {
         let by_dir = (0..log_dirs).map(|_| Agenda::default()).collect();
-        Arc::new(Self { by_dir, next_number: AtomicU64::new(0) })
+        let chores = if has_store { ALL_CHORES } else { ALL_CHORES & !Chore::Upload.bit() };
+        Arc::new(Self { by_dir, next_number: AtomicU64::new(0), chores })
     }
 
     pub(super) fn enrol(self: &Arc<Self>, hosted: &Weak<HostedPartition>) -> Enrolment {
@@ -124,7 +129,7 @@ impl Agendas {
             agendas: Arc::clone(self),
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             hosted: Weak::clone(hosted),
-            informed: AtomicU8::new(0),
+            informed: AtomicU16::new(0),
         }
     }
 
@@ -216,18 +221,18 @@ impl HostedPartition {
         self.list(chore.bit());
     }
 
-    fn inform(&self, chores: u8) {
+    fn inform(&self, chores: u16) {
         let uninformed = chores & !self.enrolment.informed.load(Ordering::SeqCst);
         if uninformed != 0 {
             self.list(uninformed);
         }
     }
 
-    fn list(&self, chores: u8) {
-        let Enrolment { number, hosted, informed, .. } = &self.enrolment;
+    fn list(&self, chores: u16) {
+        let Enrolment { agendas, number, hosted, informed } = &self.enrolment;
         informed.fetch_or(chores, Ordering::SeqCst);
         for (index, listed) in self.agenda().listed.lock().iter_mut().enumerate() {
-            if chores & (1 << index) != 0 {
+            if chores & agendas.chores & (1 << index) != 0 {
                 listed.insert(*number, Weak::clone(hosted));
             }
         }
@@ -273,9 +278,7 @@ impl Partitions {
         if self.agendas.take_outdated(chore, log_dir) {
             self.registry.partitions_in(log_dir).iter().for_each(|hosted| hosted.review_for(chore));
         }
-        // Some work goes by this node's clock, and some by the time of the majority.
-        let now = self.services.platform.clock.wall().max(self.services.peers.date());
-        let due = self.agendas.take(chore, log_dir, now);
+        let due = self.agendas.take(chore, log_dir, self.agenda_date());
         // Loaded afterwards, so that newer settings are always followed by another visit.
         let topics = self.registry.topics();
         let mut visits = Vec::with_capacity(due.len());
@@ -288,6 +291,11 @@ impl Partitions {
         }
         self.services.metrics.totals.partition_visits.add(visits.len() as u64);
         visits
+    }
+
+    /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and some by the time of the majority.
+    pub(super) fn agenda_date(&self) -> TimestampMs {
+        self.services.platform.clock.wall().max(self.services.peers.date())
     }
 
     /// Begins the visits that are due in any log dir.

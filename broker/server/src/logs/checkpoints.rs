@@ -69,7 +69,7 @@ impl Partitions {
             let offsets = partition.take_checkpoint();
             guard.note(&hosted.id, &offsets);
             if partition.has_unwritten_start() {
-                moved.push((hosted, offsets.start));
+                moved.push((hosted, offsets.local_start));
             }
         }
         if self.dirs[log_dir].has_failed() {

@@ -19,6 +19,7 @@ use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
 use super::producer_charges::ProducerCharges;
 pub use super::registry::{HostedTopic, Registry, Topics};
+use super::remote::upload::UploadProgress;
 use super::space::cleaner::Oversized;
 use super::subscribers::Subscribers;
 use super::traffic::TrafficMeter;
@@ -59,6 +60,7 @@ pub struct HostedPartition {
     pub(crate) scrutiny: Mutex<Scrutiny>,
     pub(crate) producer_charges: Mutex<ProducerCharges>,
     pub(super) oversized: Oversized,
+    pub(super) upload: UploadProgress,
     pub(super) enrolment: Enrolment,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
@@ -193,6 +195,7 @@ impl HostedPartition {
             scrutiny: Mutex::default(),
             producer_charges: Mutex::default(),
             oversized: Oversized::default(),
+            upload: UploadProgress::default(),
             enrolment: agendas.enrol(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),
@@ -430,7 +433,7 @@ pub(crate) mod tests {
     pub(crate) fn host(partition: Partition) -> Arc<HostedPartition> {
         let metrics = Metrics::default().topics.of(&partition.id().topic);
         let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
-        let (by_dir, agendas) = (ByDir::new(1), Agendas::new(1));
+        let (by_dir, agendas) = (ByDir::new(1), Agendas::new(1, false));
         HostedPartition::new(
             partition,
             LogDirId(0),

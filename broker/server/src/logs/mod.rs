@@ -7,6 +7,7 @@
 //! | `agenda` | the partitions that each periodic task must visit |
 //! | `sync` | making appends durable |
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
+//! | `remote` | the part of the logs that is in an object store: uploads and reads |
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
@@ -25,6 +26,8 @@ pub(crate) mod producer_charges;
 pub(crate) mod reads;
 pub(crate) mod ready_list;
 mod registry;
+pub(crate) mod remote;
+pub(crate) mod searches;
 pub(crate) mod signal;
 mod space;
 pub(crate) mod subscribers;
@@ -60,8 +63,10 @@ use self::damage::read_checks::ReadChecks;
 use self::dirs::moves::Moves;
 use self::dirs::{LogDirId, LogDirs};
 use self::following::Following;
-use self::hosted::{HostedPartition, Partition, PartitionGuard, Registry};
+use self::hosted::{HostedPartition, Key, Partition, PartitionGuard, Registry};
 use self::notices::Notices;
+use self::remote::Remote;
+use self::remote::proposals::Proposals;
 use self::space::cleaner::Compactions;
 use self::space::expendable::Expendable;
 pub(crate) use self::space::{StorageLedger, StoredBytes};
@@ -96,6 +101,9 @@ pub struct Partitions {
     pub(crate) read_checks: Arc<ReadChecks>,
     pub(crate) compactions: Compactions,
     pub(crate) moves: Moves,
+    /// `None` without `remote.store.url`.
+    pub(crate) remote: Option<Arc<Remote>>,
+    proposals: Proposals,
     pub(crate) notices: Notices,
     pub(crate) events: Events,
 }
@@ -132,11 +140,14 @@ impl Partitions {
     pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
         let queues = dirs.iter().map(|dir| Arc::clone(&dir.syncs)).collect();
         let defaults = services.settings.load().topic(&ConfigValues::new());
+        let agendas = Agendas::new(dirs.len(), services.platform.store.is_some());
         Self {
+            remote: Remote::new(&services),
             services,
             registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
-            agendas: Agendas::new(dirs.len()),
+            agendas,
+            proposals: Proposals::default(),
             ticks: Ticks::default(),
             expendable: Mutex::default(),
             dirs,
@@ -165,6 +176,8 @@ impl Partitions {
         tasks.restarted("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
         damage::scrubber::start(self, tasks);
+        tasks.restarted("the proposals of runs and log starts", self, remote::proposals::run);
+        remote::start(self, tasks);
     }
 
     /// Returns the log dirs.
@@ -202,6 +215,13 @@ impl Partitions {
         let nothing = ConfigValues::new();
         let values = image.configs().of_topic(name).map_or(&nothing, |values| values);
         Arc::new(self.services.settings.load().topic(values))
+    }
+
+    /// Returns a partition and the configuration of its topic, if this broker hosts it.
+    fn hosted_with_config(&self, key: Key) -> Option<(Arc<HostedPartition>, Arc<TopicConfig>)> {
+        let topic = self.registry.topics().by_id(key.0).cloned()?;
+        let config = Arc::clone(&topic.config());
+        Some((Arc::clone(topic.partition(key.1)?), config))
     }
 
     /// Returns how many bytes must stay free in a log dir.

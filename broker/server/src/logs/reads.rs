@@ -1,20 +1,22 @@
-//! Reads records for clients: from a disk that may hang, and from a replica that may be damaged.
+//! Reads records for clients: from a disk that may hang, from a replica that may be damaged, and from a store that may be slow.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use engine::partition::{Fetch, PartitionRequest, Reader};
+use engine::partition::{Fetch, PartitionRequest, Reader, RemotePlan};
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::{ErrorCode, Isolation};
 use storage::log::{AbortedSearch, ReadPlan};
+use storage::remote::RunName;
 use storage::segment::txn_index::AbortedTransaction;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Partitions;
 use super::damage::repair::has_source;
 use super::hosted::HostedPartition;
+use super::remote::cache::{Arrival, Cache, NotRead};
 use crate::scheduling::Tenant;
 
 /// The size up to which a batch is decompressed to copy some of its records.
@@ -27,6 +29,13 @@ pub(crate) struct Chunk {
     pub(crate) batches: Vec<RecordBatch>,
     /// The aborted transactions among them, if only committed records are wanted.
     pub(crate) aborted: Vec<AbortedTransaction>,
+}
+
+impl Chunk {
+    /// Returns the offset after its last batch.
+    pub(crate) fn end(&self) -> Option<Offset> {
+        self.batches.last().map(|batch| batch.header().next_offset())
+    }
 }
 
 /// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
@@ -93,14 +102,64 @@ pub(crate) fn aborted(
     search.try_resident(end).map_or_else(|| workers.block_in_place_if(true, || search.run(end)), Ok)
 }
 
-/// Reads at least one batch of a partition that this broker leads, unless there is none at that offset.
+/// Returns the cache, and the run that a plan reads. The caller must not hold the partition's lock.
+pub(super) fn cache_for<'a>(
+    partitions: &'a Partitions,
+    hosted: &Arc<HostedPartition>,
+    plan: &RemotePlan,
+) -> Result<(&'a Cache, RunName), NotRead> {
+    let remote = partitions.remote.as_ref().ok_or(ErrorCode::KafkaStorageError)?;
+    if let Some(name) = plan.names().next() {
+        return Ok((&remote.cache, name));
+    }
+    remote.uploads.want_listing(hosted);
+    if plan.is_listed {
+        remote.cache.note_missing(&hosted.id, &format_args!("no run has offset {}", plan.from));
+    } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {
+        // The listing is on its way. Otherwise the store is away, which empty responses would hide.
+        return Err(NotRead::Pending(Arrival::default()));
+    }
+    Err(ErrorCode::KafkaStorageError.into())
+}
+
+/// Reads records before the local start, if the cache has them. Otherwise, it starts their load.
+pub(crate) fn remote(
+    partitions: &Partitions,
+    tenant: &Tenant,
+    hosted: &Arc<HostedPartition>,
+    plan: &RemotePlan,
+) -> Result<Chunk, NotRead> {
+    let (cache, name) = cache_for(partitions, hosted, plan)?;
+    cache.read(tenant, &name, plan)
+}
+
+/// Like [`try_read`], but waits for the store. After `remote.fetch.max.wait.ms` it fails with REQUEST_TIMED_OUT, and the load goes on.
 pub(crate) async fn read(
+    partitions: &Partitions,
+    tenant: &Tenant,
+    place: (&Arc<HostedPartition>, Offset),
+    bytes_max: usize,
+    isolation: Isolation,
+) -> Result<Chunk, ErrorCode> {
+    let deadline = Instant::now() + partitions.config().remote.fetch_max_wait;
+    loop {
+        let arrival = match try_read(partitions, tenant, place, bytes_max, isolation).await {
+            Ok(chunk) => return Ok(chunk),
+            Err(NotRead::Failed(code)) => return Err(code),
+            Err(NotRead::Pending(arrival)) => arrival,
+        };
+        timeout_at(deadline, arrival.wait()).await.map_err(|_| ErrorCode::RequestTimedOut)?;
+    }
+}
+
+/// Reads at least one batch of a partition that this broker leads, unless there is none at that offset.
+pub(crate) async fn try_read(
     partitions: &Partitions,
     tenant: &Tenant,
     (hosted, from): (&Arc<HostedPartition>, Offset),
     bytes_max: usize,
     isolation: Isolation,
-) -> Result<Chunk, ErrorCode> {
+) -> Result<Chunk, NotRead> {
     let leader_epoch = LeaderEpoch::NONE;
     let last_fetched_epoch = LeaderEpoch::NONE;
     let synced = Offset::ZERO;
@@ -119,10 +178,13 @@ pub(crate) async fn read(
         reader: Reader::Consumer(isolation),
         followers_serve: false,
     };
-    let (plan, search) = match hosted.lock_briefly()?.fetch(&fetch) {
-        Err(ErrorCode::OffsetOutOfRange) => (None, None),
-        fetched => fetched.map(|it| (it.plan, it.aborted))?,
+    let (plan, search, in_store) = match hosted.lock_briefly()?.fetch(&fetch) {
+        Err(ErrorCode::OffsetOutOfRange) => (None, None, None),
+        fetched => fetched.map(|it| (it.plan, it.aborted, it.remote))?,
     };
+    if let Some(plan) = in_store {
+        return remote(partitions, tenant, hosted, &plan);
+    }
     let Some(plan) = plan else { return Ok(Chunk::default()) };
     let failed = |error: io::Error| {
         tracing::error!(partition = %hosted.id, %from, %error, "cannot read records");
@@ -142,7 +204,7 @@ pub(crate) async fn read(
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Chunk::default()),
         Err(error) => {
             partitions.read_checks.insist(hosted, Some(from));
-            Err(failed(error))
+            Err(failed(error).into())
         }
     }
 }

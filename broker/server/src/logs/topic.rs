@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use config::{CompressionType, MessageTimestampType, TopicConfig};
 use engine::metadata::Image;
+use engine::partition::Tail;
 use engine::share::BATCH_BYTES_MAX;
 use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, TimestampType};
@@ -38,8 +39,26 @@ pub(crate) fn produce_rules(
     }
 }
 
-/// The size below which a budget does not shrink segments.
+/// The size below which neither a budget nor local retention shrinks segments.
 pub(crate) const BUDGET_SEGMENT_BYTES_MIN: usize = 1 << 20;
+
+/// The time below which local retention does not shorten the life of an active segment.
+const TAIL_SEGMENT_MS_MIN: i64 = 10_000;
+
+/// The value of `local.retention.*` that stands for the limit of the whole log.
+const AS_RETENTION: i64 = -2;
+
+/// Returns the limits of the local records, if the topic is tiered.
+pub(crate) fn tail(topic: &TopicConfig) -> Option<Tail> {
+    let limit = |local: i64, whole: i64| {
+        let limit = if local == AS_RETENTION { whole } else { local };
+        (limit >= 0 && !topic.remote_log_copy_disable).then_some(limit)
+    };
+    topic.remote_storage_enable.then(|| Tail {
+        ms: limit(topic.local_retention_ms, topic.retention_ms),
+        bytes: limit(topic.local_retention_bytes, topic.retention_bytes),
+    })
+}
 
 /// The part of a topic's configuration on which its logs depend.
 #[derive(Debug, PartialEq, Eq)]
@@ -56,8 +75,13 @@ impl LogSettings {
             true => topic.segment_ms.min(topic.max_compaction_lag_ms),
             false => topic.segment_ms,
         };
+        // Only whole segments leave the disk, so a short tail needs small ones. A batch must still fit.
+        let Tail { ms, bytes } = tail(topic).unwrap_or_default();
+        let segment_ms = segment_ms.min(ms.map_or(i64::MAX, |ms| TAIL_SEGMENT_MS_MIN.max(ms / 4)));
+        let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
+        let quarter = bytes.map_or(usize::MAX, |bytes| least.max(bytes as usize / 4));
         let common = LogConfig {
-            segment_bytes: size(topic.segment_bytes),
+            segment_bytes: size(topic.segment_bytes.min(quarter)),
             segment_ms,
             // Without this cap, the roll time could be negative, and every record would start a new segment.
             roll_jitter_ms: topic.segment_jitter_ms.min(segment_ms),
@@ -156,6 +180,27 @@ mod tests {
             assert_eq!(error(32 << 20), Some(ErrorCode::MessageTooLarge));
             assert_eq!(error(128 << 20), None);
         }
+    }
+
+    #[test]
+    fn segments_roll_at_a_quarter_of_the_local_retention() {
+        let limits = |remote_storage_enable, local_retention_ms, local_retention_bytes| {
+            let topic = TopicConfig {
+                remote_storage_enable,
+                local_retention_ms,
+                local_retention_bytes,
+                retention_ms: 400_000,
+                max_message_bytes: 1_000,
+                ..TopicConfig::default()
+            };
+            let log = LogSettings::of(&topic).common;
+            (log.segment_ms, log.segment_bytes)
+        };
+        let (usual_ms, usual_bytes) = limits(false, 1, 1);
+        assert_eq!(limits(true, -1, -1), (usual_ms, usual_bytes));
+        assert_eq!(limits(true, -2, -2), (100_000, usual_bytes));
+        assert_eq!(limits(true, 80_000, 40 << 20), (20_000, 10 << 20));
+        assert_eq!(limits(true, 1, 1), (10_000, 1 << 20));
     }
 
     /// Regression: with a jitter longer than `segment.ms`, every record started a new segment.

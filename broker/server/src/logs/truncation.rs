@@ -28,7 +28,10 @@ impl Partitions {
             let guard = partitions.dirs.lock_checkpoints_of(&held);
             let lower = |end| guard.lower(&held.id, end);
             let mut partition = held.lock().map_err(TruncationError::NotFollowing)?;
-            truncate(&mut partition, &lower)
+            let truncated = truncate(&mut partition, &lower);
+            // A linked leader that starts over has a new log start.
+            partitions.propose_update(&held, &partition);
+            truncated
         };
         let truncated = self.blocking(work).await.map_err(|error| error.to_string())?;
         if let Some(failure) = truncated.as_ref().err().and_then(TruncationError::disk_failure) {

@@ -36,6 +36,8 @@ use crate::telemetry::choices::Holding;
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
+/// The pause before another read from the object store.
+const STORE_PAUSE: Duration = Duration::from_millis(100);
 /// The number of failures after which `errors.deadletterqueue.on.failure=drop` gives up.
 const FAILURES_MAX: u32 = 5;
 /// The limits of one write. A single record may be larger.
@@ -139,7 +141,7 @@ async fn write(
     let bytes_max = prepare_topic(broker, &grantors, &name).await?;
     let prepared =
         prepare_batch(broker, share, letters, settings.copies_dead_letters, bytes_max).await?;
-    // Yielding to another tenant does not count as a failure, so it never drops a letter.
+    // Waiting for another tenant or for the store does not count as a failure, so it never drops a letter.
     let Some((batch, count)) = prepared else { return Ok(0) };
     // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
     let _turn = (share.account().room_for_records() == 0).then_some(turn);
@@ -149,7 +151,7 @@ async fn write(
 }
 
 /// Returns a batch with the first letters, and their number. The batch is charged until it is dropped. Returns `None` if
-/// the reservation has kept the overdraft from another tenant for too long.
+/// the reservation has kept the overdraft from another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
@@ -167,7 +169,12 @@ async fn prepare_batch(
         let limit = OverdraftLimit::of(&reserved);
         let read = Box::pin(Originals::read(broker, share, offsets, &mut reserved));
         let Some(originals) = limit.run(read).await else { return Ok(None) };
-        originals?
+        let Some(originals) = originals? else {
+            drop(reserved);
+            tokio::time::sleep(STORE_PAUSE).await;
+            return Ok(None);
+        };
+        originals
     } else {
         Originals::NONE
     };

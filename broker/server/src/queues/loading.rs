@@ -17,6 +17,7 @@ use tracing::warn;
 use super::partition::SharePartition;
 use crate::Broker;
 use crate::coordinators::share_calls;
+use crate::logs::searches::Search;
 use crate::peers::Lane;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
@@ -109,8 +110,19 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         .hosted
         .lock_briefly()?
         .list_offset(OffsetSpec::AtTime(since, Isolation::ReadUncommitted))?;
+    let has_history = share.hosted.lock_briefly()?.has_history();
     let found = match listing {
         Listing::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
+        Listing::Search { search, .. } if has_history => {
+            drop(search);
+            let account = share.account();
+            let (partitions, queue) = (&broker.partitions, &broker.records.searches);
+            let search =
+                Search { partitions, hosted: &share.hosted, tenant: account.tenant(), queue };
+            let limit = broker.config().remote.list_offsets_timeout;
+            let found = timeout(limit, Box::pin(search.first_at(since))).await;
+            found.unwrap_or(Err(ErrorCode::RequestTimedOut))?.map(|found| found.offset)
+        }
         Listing::Search { search, .. } => {
             let found = broker.blocking(move |_| search.run()).await.ok().and_then(Result::ok);
             found.ok_or(ErrorCode::KafkaStorageError)?.map(|found| found.offset)

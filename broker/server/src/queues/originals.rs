@@ -1,5 +1,6 @@
 //! The records that dead letters copy. Their memory is reserved before they are read, and again before they are decompressed.
 
+use engine::partition::Offsets;
 use protocol::Isolation;
 use protocol::batch::{Compression, Record, RecordBatch};
 use protocol::ids::Offset;
@@ -36,25 +37,30 @@ impl Originals {
     }
 
     /// Reads the records at the first of these offsets, which ascend. `charge` is the reservation, and gets the size of the read.
+    /// Returns `None` if they are in the store, which has not delivered them.
     pub(super) async fn read(
         broker: &Broker,
         share: &SharePartition,
         offsets: Vec<i64>,
         charge: &mut Charge,
-    ) -> Result<Self, String> {
+    ) -> Result<Option<Self>, String> {
         let tenant = charge.account().tenant().clone();
         let first = Offset(offsets[0]);
         let from = (&share.hosted, first);
         let isolation = Isolation::ReadUncommitted;
         let chunk = reads::read(&broker.partitions, &tenant, from, READ_BYTES_MAX, isolation).await;
+        let Offsets { start, local_start, .. } =
+            share.check_leader().map_err(|code| code.to_string())?;
+        if chunk.is_err() && first < local_start {
+            return Ok(None);
+        }
         let chunk = chunk.map_err(|code| format!("offset {first} cannot be read: {code}"))?;
         let bytes = chunk.bytes.len();
         charge.resize(bytes);
-        let start = share.check_leader().map_err(|code| code.to_string())?.start;
         // Records that retention has deleted get a letter without their content.
-        let end = chunk.batches.last().map_or(start, |batch| batch.header().next_offset()).get();
+        let end = chunk.end().unwrap_or(start).get();
         let all = Self { batches: chunk.batches, end, bytes };
-        Ok(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await)
+        Ok(Some(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await))
     }
 
     /// Keeps the first batches that have one of these offsets, and measures them without keeping their records.

@@ -23,6 +23,7 @@ pub const LOGGERS: &[&str] = &[
     "broker",
     "broker::api",
     "broker::auth",
+    "broker::backups",
     "broker::commands",
     "broker::config",
     "broker::console",

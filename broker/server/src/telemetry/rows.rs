@@ -120,6 +120,14 @@ counted! {
     journal_misses: Counter = "sapwood_journal_misses_total";
     /// The number of times that a fetch has looked at a partition. A fetch session does not look at idle partitions.
     fetch_visits: Sharded = "sapwood_fetch_partition_visits_total";
+    /// Attempts to read from the object store that found their piece or index in the cache.
+    remote_cache_hits: Counter = "sapwood_remote_cache_hits_total";
+    /// Attempts to read from the object store that had to wait for a load, or found that it had failed.
+    remote_cache_misses: Counter = "sapwood_remote_cache_misses_total";
+    /// The memory of the cache for the object store, including loads in progress. `remote.cache.bytes` limits it.
+    remote_cache_bytes: Gauge = "sapwood_remote_cache_bytes";
+    /// Attempts to read records whose run is missing or damaged in the object store. Consumers cannot get past them.
+    remote_missing_runs: Counter = "sapwood_remote_missing_runs_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
     /// Reads from disk.
@@ -142,6 +150,28 @@ counted! {
     repaired_segments: Counter = "sapwood_repaired_segments_total";
     /// Attempts to restore a damaged segment from another replica that failed.
     failed_repairs: Counter = "sapwood_failed_segment_repairs_total";
+    /// Bytes written to the object store, in runs and backups.
+    remote_copy_bytes: Counter = "sapwood_remote_copy_bytes_total", jmx("kafka_server_brokertopicmetrics_remotecopybytes_total");
+    /// Requests that write an object to the store.
+    remote_copy_requests: Counter = "sapwood_remote_copy_requests_total", jmx("kafka_server_brokertopicmetrics_remotecopyrequests_total");
+    /// Requests that failed to write an object.
+    remote_copy_errors: Counter = "sapwood_remote_copy_errors_total", jmx("kafka_server_brokertopicmetrics_remotecopyerrors_total");
+    /// Bytes read from the object store.
+    remote_fetch_bytes: Counter = "sapwood_remote_fetch_bytes_total", jmx("kafka_server_brokertopicmetrics_remotefetchbytes_total");
+    /// Requests that read from an object in the store.
+    remote_fetch_requests: Counter = "sapwood_remote_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_remotefetchrequests_total");
+    /// Requests that failed to read from an object.
+    remote_fetch_errors: Counter = "sapwood_remote_fetch_errors_total", jmx("kafka_server_brokertopicmetrics_remotefetcherrors_total");
+    /// Requests that delete an object from the store.
+    remote_delete_requests: Counter = "sapwood_remote_delete_requests_total", jmx("kafka_server_brokertopicmetrics_remotedeleterequests_total");
+    /// Requests that failed to delete an object.
+    remote_delete_errors: Counter = "sapwood_remote_delete_errors_total", jmx("kafka_server_brokertopicmetrics_remotedeleteerrors_total");
+    /// Listings of the object store. Each takes one request per thousand objects.
+    remote_list_requests: Counter = "sapwood_remote_list_requests_total";
+    /// Listings of the object store that failed.
+    remote_list_errors: Counter = "sapwood_remote_list_errors_total";
+    /// The duration of requests to the object store, and of its listings.
+    remote_request_seconds: Histogram = "sapwood_remote_request_seconds";
     /// Bytes of record batches that this broker copied from leaders.
     replication_bytes_in: Sharded = "sapwood_replication_bytes_in_total", jmx("kafka_server_brokertopicmetrics_replicationbytesin_total");
     /// Bytes of record batches that this broker sent to followers.
@@ -212,6 +242,11 @@ observed! {
     PARTITION_LOST: Gauge ["topic", "partition"] = "sapwood_partition_lost_records";
     /// Segments of a partition.
     PARTITION_SEGMENTS: Gauge ["topic", "partition"] = "sapwood_partition_segments", jmx("kafka_log_log_numlogsegments");
+    /// The size of the records that wait for their upload to the object store, in the partitions led by this broker.
+    REMOTE_COPY_LAG: Gauge [] = "sapwood_remote_copy_lag_bytes", jmx("kafka_server_brokertopicmetrics_remotecopylagbytes");
+    /// The size of the records in the object store, in the partitions led by this broker. Of a topic that is not tiered, it may include
+    /// only the uploads since the last election.
+    REMOTE_LOG_SIZE: Gauge [] = "sapwood_remote_log_size_bytes", jmx("kafka_server_brokertopicmetrics_remotelogsizebytes");
 
     /// The free space on the file system of a log directory.
     DISK_FREE: Gauge ["directory"] = "sapwood_log_dir_free_bytes";
@@ -234,6 +269,14 @@ observed! {
     CLOCK_AHEAD: Gauge [] = "sapwood_clock_ahead_seconds";
     /// 1 if this node has stopped deleting records by age because its clock differs from the others by minutes, otherwise 0.
     CLOCK_WRONG: Gauge [] = "sapwood_clock_wrong";
+
+    /// The time since the newest backup last had all the metadata. Only the live broker with the lowest id knows it; the others report 0,
+    /// as do those without an object store.
+    BACKUP_AGE: Gauge [] = "sapwood_remote_backup_age_seconds";
+    /// Backups of other clusters in the object store. While there is one, this cluster deletes no records there.
+    FOREIGN_BACKUPS: Gauge [] = "sapwood_remote_foreign_backups";
+    /// 1 if this broker uploads nothing because it has not found a backup of its cluster in the object store, otherwise 0.
+    STORE_UNCONFIRMED: Gauge [] = "sapwood_remote_store_unconfirmed";
 
     /// 1 if this node is the active controller, otherwise 0.
     ACTIVE_CONTROLLER: Gauge [] = "sapwood_active_controller", jmx("kafka_controller_kafkacontroller_activecontrollercount");

@@ -7,7 +7,7 @@ use config::{Class, Problem, Report, Severity};
 use engine::metadata::{ConfigRecord, ConfigResource, Image, Record, ResourceKind};
 use server::lifecycle::config_rules::target;
 
-const REMOTE_STORAGE: &str = "remote.storage.enable";
+use crate::migration::history::{UNREADABLE, enables_tiering};
 
 /// The keys of Java plug-ins, each with its replacement.
 const PLUG_INS: [(&str, &str); 3] = [
@@ -77,11 +77,11 @@ fn check_value(
             Problem::error(what, "dropped: Kafka 4 has removed this key", "No action is needed");
         return Some(problem.with_severity(Severity::Info));
     }
-    let error = alter::check(target(resource), key, value).err()?;
     let is_topic = resource.kind == ResourceKind::Topic;
-    if is_topic && key == REMOTE_STORAGE {
+    if is_topic && enables_tiering(key, value) {
         return Some(remote_storage(what, &resource.name, local_only));
     }
+    let error = alter::check(target(resource), key, value).err()?;
     let remedy = "Change or delete the value with kafka-configs.sh while Kafka is running";
     Some(match error {
         AlterError::Refused { why, .. } => Problem::error(what, why, remedy),
@@ -102,7 +102,7 @@ fn remote_storage(what: String, topic: &str, local_only: &[String]) -> Problem {
     }
     Problem::error(
         what,
-        "a plug-in holds the topic's old records, and Sapwood cannot read them",
+        UNREADABLE,
         format!(
             "Give them up with --local-only {topic} on every node, or copy the topic with `sapwood link`"
         ),
@@ -165,6 +165,7 @@ mod tests {
         assert_eq!(checked(&topic, "message.format.version=2.8", &[]), (vec![Info], false));
         assert_eq!(checked(&topic, "segment.bytes=100", &[]), (vec![Error], false));
         assert_eq!(checked(&brokers, "custom.key=1", &[]), (vec![Warning], false));
+        assert_eq!(checked(&topic, "remote.storage.enable=false", &[]), (vec![], true));
         let remote = "remote.storage.enable=true";
         assert_eq!(checked(&topic, remote, &[]), (vec![Error], false));
         assert_eq!(checked(&topic, remote, &["clicks"]), (vec![Info], false));

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use config::{Grant, catalogue};
+use engine::controller::is_tiering_key;
 use engine::metadata::{
     AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION,
     PartitionRecord, Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
@@ -64,6 +65,7 @@ const CONSEQUENCES: [(&str, &str); 6] = [
 ];
 const DELAYS_END: &str = "delayed delivery ends: Kafka delivers the waiting records at once";
 const GRANTS_END: &str = "the authorization of dead letters ends: Kafka writes them with its own permissions, so check the groups' settings";
+const UPLOADS_END: &str = "uploads end: Kafka neither reads nor deletes the objects in the store, and keeps all records on its disks";
 /// The first level whose release has dead letters: 4.4-IV0.
 const DEAD_LETTER_LEVEL: i16 = 31;
 
@@ -76,7 +78,7 @@ pub struct Export {
     pub voters: Vec<Voter>,
     /// A description of each setting that Kafka does not have, and that is therefore left out.
     pub omitted: Vec<String>,
-    /// The changes that share groups will notice, because their settings are left out.
+    /// The changes that users will notice, because settings or records are left out.
     pub warnings: BTreeSet<&'static str>,
     /// The level of `metadata.version`.
     pub(super) level: i16,
@@ -188,6 +190,10 @@ impl Export {
             Record::Acl(it) => self.acl(&it)?,
             Record::Quota(it) => it.quota.and_then(|limit| self.quota(&it.entity, it.key, limit)),
             Record::DelegationToken(it) => it.token.as_ref().map(|held| token(&it.id, held)),
+            Record::RemoteLog(_) | Record::Backup(_) => {
+                self.warnings.insert(UPLOADS_END);
+                None
+            }
             // The cluster id is in `meta.properties`, the features come first, and brokers register again.
             Record::Cluster(_)
             | Record::Feature(_)
@@ -211,7 +217,9 @@ impl Export {
             ResourceKind::Group => newer.map_or(GROUP_CONFIG_LEVEL, |(_, level)| level),
             ResourceKind::ClientMetrics => CLIENT_METRICS_LEVEL,
         };
-        if self.level < since || self.own_keys.contains(&**key) {
+        // Kafka has most of these keys, but they would refer to a store of its own.
+        let is_for_store = resource.kind == ResourceKind::Topic && is_tiering_key(key);
+        if self.level < since || is_for_store || self.own_keys.contains(&**key) {
             let owner = match (resource.kind, &*resource.name) {
                 (ResourceKind::Topic, name) => format!("topic {name}"),
                 (ResourceKind::Broker, "") => "all brokers".into(),

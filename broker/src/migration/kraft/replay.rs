@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use engine::metadata::{
     BrokerRecord, ConfigRecord, ConfigResource, ConfigValues, Endpoint, FeatureRecord, Image,
-    KNOWN_FEATURES, LINK_VERSION, METADATA_VERSION, ProducerIdsRecord, Record, ResourceKind,
+    KNOWN_FEATURES, METADATA_VERSION, ProducerIdsRecord, Record, ResourceKind,
 };
 use protocol::batch::RecordBatch;
 use protocol::control::ControlKind;
@@ -66,7 +66,7 @@ impl Replay {
         releases::at_level(level).ok_or(Problem::TooOld(level))?;
         let levels = KNOWN_FEATURES
             .iter()
-            .filter(|known| known.name != LINK_VERSION)
+            .filter(|known| !known.is_on_demand())
             .map(|known| FeatureRecord { name: (&*known.name).into(), level: *known.levels.end() });
         let mut records: Vec<Record> = levels.map(Record::from).collect();
         records.extend(self.brokers.into_values().map(Record::from));

@@ -307,6 +307,20 @@ fn settings_that_kafka_lacks_are_omitted_and_listed() {
 }
 
 #[test]
+fn a_released_topic_is_not_tiered() {
+    let image = golden().image;
+    let resource = ConfigResource::topic(&image.topic("orders").expect("the topic").name);
+    let keys = ["remote.backup.enable", "remote.log.copy.disable", "remote.storage.enable"];
+    let settings = keys.map(|key| {
+        let (resource, value) = (resource.clone(), Some("true".into()));
+        Record::from(ConfigRecord { resource, key: key.into(), value })
+    });
+    let tiered = export(&image.apply(&settings), "4.4").expect("possible");
+    assert_eq!(tiered.omitted, keys.map(|key| format!("{key} of topic orders")));
+    assert_eq!(tiered.records, export(&image, "4.4").expect("possible").records);
+}
+
+#[test]
 fn an_acl_that_an_older_kafka_would_ignore_is_refused() {
     let image = golden().image;
     let (pattern, entries) = image.acls().iter().next().expect("an ACL");

@@ -9,6 +9,7 @@ use protocol::ApiKey;
 
 use super::method::Method;
 use super::source::Source;
+use crate::migration::history::{UNREADABLE, enables_tiering};
 use crate::migration::kraft::releases;
 
 /// The consequence of a finding, most serious first.
@@ -274,12 +275,11 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
         if alter::is_removed_key(Target::Topic, key) {
             return Some(Finding::new(Impact::Note, subject, "dropped, as in Kafka since 4.0"));
         }
+        if enables_tiering(key, value) {
+            return Some(tiering(subject, method));
+        }
         let detail = alter::check(Target::Topic, key, value).err()?.to_string();
         Some(match method {
-            Method::Adopt if key == "remote.storage.enable" => {
-                let advice = "Use a link, or give up the remote records with `adopt --local-only`";
-                Finding::new(Impact::Obstacle, subject, detail).advise(advice)
-            }
             Method::Adopt => Finding::new(Impact::Obstacle, subject, detail)
                 .advise("Remove the setting in Kafka, or use a link"),
             Method::Link => Finding::new(Impact::Action, subject, detail)
@@ -287,6 +287,15 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
         })
     });
     findings.collect()
+}
+
+fn tiering(subject: String, method: Method) -> Finding {
+    match method {
+        Method::Adopt => Finding::new(Impact::Obstacle, subject, UNREADABLE)
+            .advise("Use a link, or give up the remote records with `adopt --local-only`"),
+        Method::Link => Finding::new(Impact::Action, subject, "a copy is tiered only if Sapwood has an object store")
+            .advise("Set remote.store.url before you create the link, or check that the disks can hold all records"),
+    }
 }
 
 /// Returns the groups whose members a link cannot move.

@@ -30,8 +30,10 @@ pub struct Running {
 impl Running {
     /// Starts a broker. When this returns, it serves clients.
     pub async fn start(settings: Settings) -> Result<Self, StartError> {
-        let platform = Platform::system();
+        let mut platform = Platform::system();
         let (clock, config) = (platform.clock, settings.broker().clone());
+        platform.store =
+            store::open(&config).map_err(|error| StartError::Store(error.to_string()))?;
         // Bind first, so that a second broker with the same port fails before it touches the log dirs.
         let bound = bind_all(&config).await?;
         let zookeeper = bind_zookeeper(&config).await?;

@@ -20,11 +20,11 @@ mod tests;
 mod view;
 mod watches;
 
+pub(crate) use self::store::{Entry, LogRecord, Outcome, Store};
 pub(crate) use command::{Change, Command, ConnectionId, Data, SessionId};
 pub(crate) use expiry::Expiry;
 pub(crate) use failure::Failure;
 pub(crate) use path::Area;
-pub(crate) use store::{Entry, LogRecord, Outcome, Store};
 pub(crate) use view::View;
 pub(crate) use watches::{Watch, WatchKind, Watches};
 

@@ -1,7 +1,7 @@
 //! Partial failures: faults that do not end, and damage that no error announces (docs/decisions/partial-failures.md).
 //!
 //! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
-//! of TigerBeetle's simulator. Their brokers use the default timeouts and intervals.
+//! of TigerBeetle's simulator. Except for `tiers`, their brokers use the default timeouts and intervals.
 
 mod budgets;
 mod damage;
@@ -10,6 +10,7 @@ mod histories;
 mod losses;
 mod sickness;
 mod stage;
+mod tiers;
 mod undelete;
 
 use std::time::Duration;
@@ -20,9 +21,6 @@ use self::stage::Stage;
 use super::check::Violation;
 use super::history::{Event, trace};
 use super::run::Outcome;
-
-/// The time limit of a run.
-const TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// A family of partial failures. A seed selects one of its cases in turn, and draws the details.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +39,8 @@ pub enum PartialFailure {
     Undelete,
     /// Clocks, file times, foreign files, tenants and undeletes tempt the brokers to lose records.
     Losses,
+    /// Old records are in an object store, which fails along with the nodes.
+    Tiers,
 }
 
 impl PartialFailure {
@@ -54,8 +54,14 @@ impl PartialFailure {
             Self::Budgets => budgets::CASES.len(),
             Self::Undelete => undelete::CASES.len(),
             Self::Losses => losses::CASES.len(),
+            Self::Tiers => tiers::CASES,
         };
         cases as u64
+    }
+
+    /// Returns the time limit of a run.
+    fn timeout(self) -> Duration {
+        Duration::from_secs(if self == Self::Tiers { 7_200 } else { 1_200 })
     }
 
     fn promise(self) -> &'static str {
@@ -64,7 +70,9 @@ impl PartialFailure {
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
-            Self::Losses => "every record that disappears has a reason that its owner chose",
+            Self::Losses | Self::Tiers => {
+                "every record that disappears has a reason that its owner chose"
+            }
         }
     }
 }
@@ -82,12 +90,13 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
                 Box::pin(budgets::run(&mut stage, budgets::CASES[case])).await
             }
             PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
+            PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
             PartialFailure::Undelete => {
                 Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await
             }
         }
     };
-    match timeout(TIMEOUT, run).await {
+    match timeout(failure.timeout(), run).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => stage.world.broken(format!("{error:#}")),
         Err(_) => stage.world.broken("the run does not end"),
@@ -99,6 +108,7 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
         Some(Violation { promise: failure.promise(), found })
     });
     let violations = broken.collect();
+    let fault_counts = std::mem::take(&mut stage.fault_counts);
     stage.end().await;
-    Outcome { seed, trace: trace(&events), events, fault_counts: Default::default(), violations }
+    Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }

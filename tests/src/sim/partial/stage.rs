@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::sim::fleet::Fleet;
 use crate::sim::history::Event;
+use crate::sim::nemesis::FaultCounts;
 use crate::sim::process::{Crash, Process};
 use crate::sim::replicas;
 use crate::sim::shape::{Role, Shape};
@@ -51,6 +52,7 @@ pub(super) struct Stage {
     pub(super) avoided: Option<NodeId>,
     pub(super) acks: Acks,
     pub(super) acknowledged: BTreeMap<TopicPartition, Values>,
+    pub(super) fault_counts: FaultCounts,
 }
 
 impl Stage {
@@ -65,6 +67,7 @@ impl Stage {
             avoided: None,
             acks: Acks::All,
             acknowledged: BTreeMap::new(),
+            fault_counts: FaultCounts::new(),
         }
     }
 

@@ -84,8 +84,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "fetch responses do not list aborted transactions",
         by: By::Broker,
         file: "broker/engine/src/partition/fetch.rs",
-        place: "(«wants_committed && plan.is_some()»).then(|| self.log().aborted_from(wanted.from));",
-        wrong: "{ let _ = wants_committed; false }",
+        place: "let aborted = «wants_aborted».then(|| self.log().aborted_from(wanted.from));",
+        wrong: "{ let _ = wants_aborted; false }",
     },
     Planted {
         fault: "a producer with an earlier epoch is not fenced (KIP-890)",

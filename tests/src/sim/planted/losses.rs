@@ -56,7 +56,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "no limit applies to an undeleted topic (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
-        place: "_ if «is_damaged» => None",
+        place: "_ if «is_damaged» || is_unlisted => None",
         wrong: "is_damaged || is_undeleted",
     },
     Planted {

@@ -9,6 +9,7 @@ mod link;
 mod losses;
 mod pipelines;
 mod queues;
+mod tiers;
 
 /// The environment variable with the number of the active fault.
 pub const SWITCH: &str = "SAPWOOD_PLANTED";
@@ -34,6 +35,8 @@ pub enum By {
     Undelete,
     /// Faults that tempt the brokers to lose records.
     Losses,
+    /// Logs in an object store.
+    Tiers,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -79,6 +82,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         queues::FAULTS,
         journal::FAULTS_OF_COPIES,
         losses::FAULTS,
+        tiers::FAULTS,
     ]
     .into_iter()
     .flatten()

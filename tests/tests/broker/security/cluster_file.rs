@@ -243,6 +243,27 @@ fn a_pause_of_moves_is_neither_exported_nor_pruned() {
 }
 
 #[test]
+fn tiering_is_never_pruned_and_its_end_is_marked_as_a_loss() {
+    let store = TempDir::new().expect("a directory");
+    let url = format!("file://{}", store.path().display());
+    let broker =
+        Sapwood::start_with(|it| _ = it.set("remote.store.url", url.as_str())).expect("a broker");
+    let operator = Operator::at(broker.address());
+    operator.run("topic create t -c remote.storage.enable=true", "", 0);
+    operator.run("topic create u -c remote.backup.enable=false", "", 0);
+    operator.run("cluster diff f --prune", "topics: [{name: t}, {name: u}]", 0);
+    let file = |more: &str| {
+        format!("topics: [{{name: t, config: {{remote.storage.enable: false{more}}}}}]")
+    };
+    operator.refused("cluster diff f", &file(""), 2, "deletes the records of topic \"t\"");
+    let refused = operator.try_run("cluster apply f --yes", &file("")).err;
+    assert!(refused.contains("set remote.log.delete.on.disable=true"), "{refused}");
+    let agreed = file(", remote.log.delete.on.disable: true");
+    operator.refused("cluster apply f", &agreed, 2, "lose the remote records of 1 topic");
+    operator.converge("", &agreed);
+}
+
+#[test]
 fn a_topic_never_inherits_a_default_that_it_has_neither_before_nor_after() {
     let broker = Sapwood::start().expect("a broker");
     let operator = Operator::at(broker.address());

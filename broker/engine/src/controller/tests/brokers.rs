@@ -51,7 +51,7 @@ fn a_broker_of_another_cluster_is_rejected() {
     assert_eq!(features.level(METADATA_VERSION), 33, "the level is set from the start");
     let stranger = RegisterBroker { cluster_id: Some("theirs".into()), ..registration(1, false) };
     assert_eq!(code(harness.call(stranger)), ErrorCode::InconsistentClusterId);
-    let enabled = KNOWN_FEATURES.iter().filter(|known| known.name != crate::metadata::LINK_VERSION);
+    let enabled = KNOWN_FEATURES.iter().filter(|known| !known.is_on_demand());
     assert_eq!(harness.log.len(), 1 + enabled.count());
 }
 

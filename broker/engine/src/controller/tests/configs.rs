@@ -11,7 +11,13 @@ struct Rules;
 
 impl ConfigRules for Rules {
     fn topic(&self, _: &ConfigValues) -> TopicRules {
-        TopicRules { allows_unclean: false, min_insync_replicas: 1, is_protected: false }
+        TopicRules {
+            allows_unclean: false,
+            min_insync_replicas: 1,
+            is_protected: false,
+            is_tiered: false,
+            deletes_on_disable: false,
+        }
     }
 
     fn apply(

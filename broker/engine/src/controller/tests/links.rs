@@ -5,8 +5,8 @@ use protocol::link::{LinkSpec, LinkState};
 
 use super::*;
 use crate::metadata::{
-    ConfigResource, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota, QuotaEntity,
-    QuotaKey, framing,
+    ConfigResource, ConfigValues, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota,
+    QuotaEntity, QuotaKey, framing,
 };
 
 const ID: TopicId = TopicId(Uuid::from_u128(77));
@@ -24,7 +24,11 @@ fn put(source: &str, is_new: bool) -> PutLink {
 
 /// Returns a cluster of one broker with the link "old".
 fn with_link() -> Harness {
-    let mut harness = Harness::new(Options::default());
+    with_link_and(Arc::new(AnyConfig))
+}
+
+fn with_link_and(rules: Arc<dyn ConfigRules>) -> Harness {
+    let mut harness = Harness::with_rules(Options::default(), rules);
     harness.call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
     harness.call(registration(1, false)).expect("registered");
     set_level(&mut harness, 1).expect("enabled");
@@ -251,4 +255,65 @@ fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
     let mut snapshot = Vec::new();
     framing::encode(&image.to_records(), image.features().metadata_version(), &mut snapshot);
     assert_eq!(Image::default().apply(&framing::decode(&snapshot).expect("decoded")), *image);
+}
+
+const TIERING: &str = "remote.storage.enable";
+
+fn configs_of_orders(harness: &Harness) -> String {
+    let configs = harness.controller.image().configs().of_topic(&orders(1, &[]).name);
+    format!("{:?}", configs.expect("it is configured"))
+}
+
+#[test]
+fn tiering_is_copied_once_and_is_then_a_local_setting() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[("local.retention.ms", "1"), (TIERING, "true")]));
+    let mut set = |key: &str, value: &str| {
+        let changes = vec![ConfigChange::set(key.into(), value.into())];
+        let resources = vec![(ConfigResource::topic(&orders(1, &[]).name), changes)];
+        harness.call(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
+    };
+    set("local.retention.ms", "2").expect("a local setting");
+    assert_eq!(code(set(TIERING, "false")), ErrorCode::InvalidConfig);
+    assert_eq!(
+        copy(&mut harness, orders(1, &[("local.retention.ms", "3")])),
+        CopiedTopics::default()
+    );
+    let expected = r#"{"local.retention.ms": "2", "remote.storage.enable": "true"}"#;
+    assert_eq!(configs_of_orders(&harness), expected);
+}
+
+/// The rules of a cluster without an object store.
+#[derive(Debug)]
+struct NoStore;
+
+impl ConfigRules for NoStore {
+    fn apply(
+        &self,
+        resource: &ConfigResource,
+        change: &ConfigChange,
+        current: Option<&str>,
+    ) -> Result<Option<Arc<str>>, ApiError> {
+        AnyConfig.apply(resource, change, current)
+    }
+
+    fn check(&self, _: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
+        match values.contains_key(TIERING) {
+            true => Err(ApiError::new(ErrorCode::InvalidConfig, "no store")),
+            false => Ok(()),
+        }
+    }
+
+    fn topic(&self, values: &ConfigValues) -> TopicRules {
+        AnyConfig.topic(values)
+    }
+}
+
+#[test]
+fn a_cluster_without_a_store_copies_all_settings_except_tiering() {
+    let mut harness = with_link_and(Arc::new(NoStore));
+    let tiered = orders(1, &[("a", "1"), ("local.retention.ms", "1"), (TIERING, "true")]);
+    assert_eq!(copy(&mut harness, tiered.clone()).problems.len(), 1);
+    assert_eq!(copy(&mut harness, tiered), CopiedTopics::default());
+    assert_eq!(configs_of_orders(&harness), r#"{"a": "1"}"#);
 }

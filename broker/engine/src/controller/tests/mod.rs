@@ -7,7 +7,9 @@ mod indexes;
 mod links;
 mod lists;
 mod partitions;
+mod remote;
 mod topics;
+mod uploads;
 
 use std::time::Duration;
 

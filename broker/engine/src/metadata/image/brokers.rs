@@ -62,6 +62,11 @@ impl Brokers {
         self.get(id).is_some_and(|broker| broker.may_lead())
     }
 
+    /// Returns whether the broker runs the tasks of the whole cluster: it is the live one with the lowest id.
+    pub fn is_planner(&self, id: NodeId) -> bool {
+        self.active().next().is_some_and(|first| first.id == id)
+    }
+
     /// Returns whether the broker is registered and not fenced.
     pub fn is_active(&self, id: NodeId) -> bool {
         self.get(id).is_some_and(|broker| !broker.fenced)

@@ -12,9 +12,11 @@ impl Image {
     /// - Eligible replicas are replicas, too, but not in the ISR.
     /// - A leader is in the ISR, and its broker is alive.
     /// - No broker epoch is higher than the last one that was assigned.
+    /// - A remote log belongs to a partition that exists or is in the trash. Its spans ascend, and end after its start.
     /// - The census, and the partitions that count toward quotas, agree with a scan.
     pub fn check(&self) -> Result<(), String> {
         self.check_indexes()?;
+        self.check_remote_logs()?;
         self.topics.iter().try_for_each(|topic| self.check_topic(topic))?;
         let ahead = self.brokers.iter().find(|broker| broker.epoch > self.brokers.last_epoch());
         match ahead {
@@ -35,6 +37,17 @@ impl Image {
             Some(prefix) => Err(format!("the partitions of the prefix {prefix:?} are miscounted")),
             None => Ok(()),
         }
+    }
+
+    fn check_remote_logs(&self) -> Result<(), String> {
+        for (&(topic, index), log) in self.remote.logs() {
+            let exists = self.partition_count(topic).is_some_and(|it| index.get() < it as i32);
+            let ascends = log.spans.is_sorted_by(|one, next| one.end <= next.first);
+            if !exists || !ascends || log.spans.iter().any(|span| span.end <= log.start) {
+                return Err(format!("the remote log of {topic}-{index} is invalid: {log:?}"));
+            }
+        }
+        Ok(())
     }
 
     fn check_topic(&self, topic: &Topic) -> Result<(), String> {

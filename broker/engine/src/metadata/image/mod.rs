@@ -22,6 +22,7 @@ mod history;
 mod links;
 mod producer_ids;
 mod quotas;
+mod remote;
 mod tokens;
 mod topics;
 mod trash;
@@ -43,6 +44,7 @@ pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;
 pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
+pub use remote::{Remote, Round};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};
 pub use trash::{Restored, Trash, TrashedTopic};
@@ -63,6 +65,7 @@ pub struct Image {
     tokens: Tokens,
     links: Links,
     trash: Trash,
+    remote: Remote,
 }
 
 impl Image {
@@ -110,6 +113,8 @@ impl Image {
             Record::TrashState(record) => self.trash.set_state(record),
             Record::MissedMarker(record) => self.trash.note_marker(record),
             Record::PurgedTopic(record) => self.trash.note_purged(record),
+            Record::RemoteLog(record) => self.remote.fold_log(record),
+            Record::Backup(record) => self.remote.fold_backup(record),
         }
     }
 
@@ -145,6 +150,7 @@ impl Image {
         self.quotas.list(&mut records);
         self.tokens.list(&mut records);
         self.links.list(&mut records);
+        self.remote.list(&mut records);
         records
     }
 

@@ -230,6 +230,7 @@ impl Image {
         if !self.trash.forget(id) {
             self.remove_topic(id);
         }
+        self.remote.forget_topic(id);
         if self.features.level(STORAGE_VERSION) > 0 {
             self.trash.note_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
         }

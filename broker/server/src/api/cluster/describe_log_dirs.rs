@@ -131,7 +131,7 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
 fn future(pending: &PendingMove) -> Option<DescribeLogDirsPartition> {
     let offsets = pending.hosted.lock_briefly().ok()?.offsets();
     let progress = *pending.progress.lock();
-    let copied = progress.offset.clamp(offsets.start, offsets.end);
+    let copied = progress.offset.clamp(offsets.local_start, offsets.end);
     let described = DescribeLogDirsPartition::default()
         .with_partition_index(pending.hosted.id.partition.get())
         .with_partition_size(to_i64(progress.bytes))

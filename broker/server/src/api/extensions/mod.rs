@@ -3,6 +3,7 @@
 //! Each file implements [`Handler`], which makes its request an [`Api`]. So it passes the same pipeline as Kafka's requests.
 
 mod change_link;
+mod claim_backups;
 mod coordinate_switch;
 mod define_link;
 mod describe_backlogs;
@@ -14,6 +15,7 @@ mod describe_segments;
 mod describe_tails;
 mod free_space;
 mod import_users;
+mod list_backups;
 mod list_clients;
 mod list_deleted_topics;
 mod list_refused_logins;

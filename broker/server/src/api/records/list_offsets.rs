@@ -1,16 +1,19 @@
 //! ListOffsets (key 2): returns the earliest or latest offset of a partition, or the one for a timestamp.
 //!
 //! A search by timestamp may read a segment that is not in memory, so it waits in `Partitions::searches`. The
-//! earliest and latest offsets are returned at once.
+//! earliest and latest offsets are returned at once. Partitions with a history in the object store are searched first, many at a
+//! time, until the timeout of the request or `remote.list.offsets.request.timeout.ms` (KIP-1075).
 //!
 //! Version 0 works differently: it returns a list of possible start offsets that precede the timestamp,
 //! newest first. The candidates are the log end offset and the base offsets of the segments.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::Arc;
 
 use engine::metadata::TopicRef;
 use engine::partition::{Isolation, ListedOffset, Listing, OffsetSpec};
+use futures::{StreamExt, stream};
 use protocol::codec::offsets_max;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 use protocol::messages::list_offsets_request::ListOffsetsPartition;
@@ -18,11 +21,22 @@ use protocol::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
 use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
+use storage::log::FoundTimestamp;
+use tokio::time::{Instant, timeout_at};
 
 use super::isolation;
 use crate::Broker;
 use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
+use crate::logs::hosted::Key;
+use crate::logs::searches::Search;
+use crate::scheduling::Tenant;
+
+/// The number of histories that one request searches at a time.
+const SEARCHES_MAX: usize = 32;
+
+/// The results of the searches in partitions with a history.
+type Searched = BTreeMap<Key, Result<Option<FoundTimestamp>, ErrorCode>>;
 
 impl Api for ListOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=11;
@@ -32,18 +46,15 @@ impl Api for ListOffsetsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListOffsetsResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
-        let searches = request
-            .topics
-            .iter()
-            .flat_map(|topic| &topic.partitions)
-            .any(|one| one.timestamp >= 0 || one.timestamp == MAX_TIMESTAMP);
-        if !searches {
-            return Stage::Ready(list(&broker, version, request));
+        if !request.topics.iter().flat_map(|topic| &topic.partitions).any(is_search) {
+            return Stage::Ready(list(&broker, version, request, &Searched::new()));
         }
         let account = Payer::new(&call, Meter::of(&call));
         Stage::waiting(async move {
+            let searched = Box::pin(search_histories(&broker, &account.tenant, &request)).await;
             let shared = Arc::clone(&broker);
-            account.run(&broker.records.searches, move || list(&shared, version, request)).await
+            let job = move || list(&shared, version, request, &searched);
+            account.run(&broker.records.searches, job).await
         })
     }
 }
@@ -66,27 +77,77 @@ fn is_supported(version: i16, timestamp: i64) -> bool {
     }
 }
 
-/// Decodes the timestamp of a request. Returns `None` for the offsets that exist only with tiered storage.
-fn sought(timestamp: i64, isolation: Isolation) -> Result<Option<OffsetSpec>, ErrorCode> {
+fn is_search(wanted: &ListOffsetsPartition) -> bool {
+    wanted.timestamp >= 0 || wanted.timestamp == MAX_TIMESTAMP
+}
+
+/// Searches the requested partitions that have a history.
+async fn search_histories(
+    broker: &Broker,
+    tenant: &Tenant,
+    request: &ListOffsetsRequest,
+) -> Searched {
+    let (partitions, queue) = (&broker.partitions, &broker.records.searches);
+    if broker.image().remote().is_empty() {
+        return Searched::new();
+    }
+    let limit = match request.timeout_ms {
+        1.. => duration(request.timeout_ms),
+        _ => broker.config().remote.list_offsets_timeout,
+    };
+    let (deadline, mut searches) = (Instant::now() + limit, Vec::new());
+    for topic in &request.topics {
+        let topics = partitions.registry.topics();
+        for wanted in topic.partitions.iter().filter(|wanted| is_search(wanted)) {
+            let (index, time) = (PartitionIndex(wanted.partition_index), wanted.timestamp);
+            let found = partitions.find(&topics, TopicRef::Name(topic.name.as_str()), index).ok();
+            let found = found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_history()));
+            let Some(hosted) = found.cloned() else { continue };
+            searches.push(async move {
+                let search = Search { partitions, hosted: &hosted, tenant, queue };
+                let found = match time {
+                    MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,
+                    _ => timeout_at(deadline, Box::pin(search.first_at(TimestampMs(time)))).await,
+                };
+                (hosted.key(), found.unwrap_or(Err(ErrorCode::RequestTimedOut)))
+            });
+        }
+    }
+    stream::iter(searches).buffer_unordered(SEARCHES_MAX).collect().await
+}
+
+/// Decodes the timestamp of a request. Returns `None` for the offsets that only a tiered topic has.
+fn sought(
+    timestamp: i64,
+    isolation: Isolation,
+    is_tiered: bool,
+) -> Result<Option<OffsetSpec>, ErrorCode> {
     match timestamp {
         LATEST => Ok(Some(OffsetSpec::Latest(isolation))),
-        // Without tiered storage, all records are local (KIP-405).
-        EARLIEST | EARLIEST_LOCAL => Ok(Some(OffsetSpec::Earliest)),
+        EARLIEST => Ok(Some(OffsetSpec::Earliest)),
+        EARLIEST_LOCAL => Ok(Some(OffsetSpec::EarliestLocal)),
         MAX_TIMESTAMP => Ok(Some(OffsetSpec::MaxTimestamp(isolation))),
-        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
+        LATEST_TIERED => Ok(is_tiered.then_some(OffsetSpec::LatestTiered)),
+        EARLIEST_PENDING_UPLOAD => Ok(is_tiered.then_some(OffsetSpec::EarliestPendingUpload)),
         0.. => Ok(Some(OffsetSpec::AtTime(TimestampMs(timestamp), isolation))),
         _ => Err(ErrorCode::UnsupportedVersion),
     }
 }
 
-fn list(broker: &Broker, version: i16, request: ListOffsetsRequest) -> ListOffsetsResponse {
+fn list(
+    broker: &Broker,
+    version: i16,
+    request: ListOffsetsRequest,
+    searched: &Searched,
+) -> ListOffsetsResponse {
     let isolation = isolation(request.isolation_level);
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().flat_map(|wanted| {
             let found = match version {
                 _ if !is_supported(version, wanted.timestamp) => Err(ErrorCode::UnsupportedVersion),
-                0 => before(broker, &topic.name, wanted),
-                _ => listed(broker, &topic.name, wanted, isolation).map(|listed| vec![listed]),
+                0 => before(broker, &topic.name, wanted, searched),
+                _ => listed(broker, &topic.name, wanted, isolation, searched)
+                    .map(|listed| vec![listed]),
             };
             let (code, found) = match found {
                 Ok(found) => (ErrorCode::None, found),
@@ -116,32 +177,43 @@ fn listed(
     topic: &str,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
+    searched: &Searched,
 ) -> Result<ListedOffset, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
-    let partition = broker.partitions.find(&topics, TopicRef::Name(topic), index)?.lock()?;
+    let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
+    let is_tiered =
+        topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);
+    let partition = hosted.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
-    let Some(sought) = sought(wanted.timestamp, isolation)? else { return Ok(NOTHING) };
-    let listing = partition.list_offset(sought)?;
+    let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
+    let (listing, has_history) = (partition.list_offset(sought)?, partition.has_history());
     drop(partition);
-    match listing {
-        Listing::Known(listed) => Ok(listed),
-        Listing::Search { search, below } => match search.run() {
-            Ok(Some(found)) if found.offset < below => Ok(ListedOffset {
-                timestamp: found.timestamp,
-                offset: found.offset,
-                leader_epoch: found.leader_epoch,
-            }),
-            Ok(_) => Ok(NOTHING),
-            // The segment was deleted, compacted or moved in the meantime.
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                listed(broker, topic, wanted, isolation)
-            }
-            Err(error) => {
-                tracing::error!(topic, partition = wanted.partition_index, %error, "cannot search a log by time");
-                Err(ErrorCode::KafkaStorageError)
-            }
-        },
+    let (search, below) = match listing {
+        Listing::Known(listed) => return Ok(listed),
+        Listing::Search { search, below } => (search, below),
+    };
+    let found = match searched.get(&hosted.key()).copied() {
+        Some(found) => Ok(found?),
+        // The history has only just begun.
+        None if has_history => return Err(ErrorCode::OffsetNotAvailable),
+        None => search.run(),
+    };
+    match found {
+        Ok(Some(found)) if found.offset < below => Ok(ListedOffset {
+            timestamp: found.timestamp,
+            offset: found.offset,
+            leader_epoch: found.leader_epoch,
+        }),
+        Ok(_) => Ok(NOTHING),
+        // The segment was deleted, compacted or moved in the meantime.
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            listed(broker, topic, wanted, isolation, searched)
+        }
+        Err(error) => {
+            tracing::error!(topic, partition = wanted.partition_index, %error, "cannot search a log by time");
+            Err(ErrorCode::KafkaStorageError)
+        }
     }
 }
 
@@ -150,6 +222,7 @@ fn before(
     broker: &Broker,
     topic: &str,
     wanted: &ListOffsetsPartition,
+    searched: &Searched,
 ) -> Result<Vec<ListedOffset>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
@@ -160,7 +233,8 @@ fn before(
         EARLIEST => 1,
         0.. => {
             let at_time = wanted.clone().with_current_leader_epoch(LeaderEpoch::NONE.get());
-            let first = listed(broker, topic, &at_time, Isolation::ReadUncommitted)?.offset;
+            let first =
+                listed(broker, topic, &at_time, Isolation::ReadUncommitted, searched)?.offset;
             // Count the segments that lie entirely before the timestamp: those whose successor starts at or before `first`.
             let later = places.iter().skip(1).filter(|place| **place <= first).count();
             if first == NOTHING.offset { places.len() } else { later }

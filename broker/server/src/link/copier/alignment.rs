@@ -1,7 +1,7 @@
 //! Alignment: makes the log here end at an offset from which the source's log continues it.
 //!
-//! The copy is truncated only if a new leader at the source explains the difference, and only if some of the copy remains. Any other
-//! difference suggests that the topic was recreated, so copying stops and an operator decides.
+//! The copy is truncated only if a new leader at the source explains the difference, some of the copy remains, and no uploaded
+//! record is lost. Otherwise, the topic may have been recreated, so copying stops and an operator decides.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -63,7 +63,7 @@ impl Copier {
             let offset = partition.diverges_at(assigned.shifted(source.epoch), source.end)?;
             let epoch = partition.log().epochs().epoch_at(offset);
             let is_copied = epoch.is_some_and(|epoch| epoch.get() >= assigned.epoch_shift);
-            Some((offset, is_copied && offset > partition.offsets().start))
+            Some((offset, is_copied && partition.can_continue_from(offset)))
         });
         let has_new_leader = assigned.shifted(assigned.source_epoch) > at.last_epoch;
         match diverged {

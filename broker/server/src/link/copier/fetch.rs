@@ -193,6 +193,7 @@ impl Copier {
         let appended =
             hosted.write(|| partition.append_from_source(*at, records, self.broker.date()));
         let has_new_start = partition.log().start_offset() > start;
+        self.broker.partitions.propose_update(hosted, &partition);
         let wants_sync = partition.log().config().wants_flushes();
         let is_complete = at.last_epoch == LeaderEpoch::NONE
             || partition.offsets().end.get() >= data.high_watermark;

@@ -1,6 +1,7 @@
 //! Finds the offset at which copying back continues.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use client::admin::Admin;
 use client::cluster::TopicSelection;
@@ -16,7 +17,10 @@ use super::{Copier, Failure, Position, temporary};
 use crate::logs::hosted::HostedPartition;
 
 /// Returns the end of the source's log, if that log is a prefix of the one here.
-pub(super) async fn locate(copier: &Copier, hosted: &HostedPartition) -> Result<Position, Failure> {
+pub(super) async fn locate(
+    copier: &Copier,
+    hosted: &Arc<HostedPartition>,
+) -> Result<Position, Failure> {
     let (broker, cluster, of) = (&copier.broker, &copier.cluster, &hosted.id);
     let own_epoch = copier.own_epoch(hosted)?;
     let view = cluster.refresh(TopicSelection::one(&of.topic)).await?;

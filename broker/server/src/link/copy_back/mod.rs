@@ -14,6 +14,7 @@ use client::offsets::{ReadEpoch, epoch_ends};
 use client::{Cluster, Error};
 use engine::machine::Producer;
 use futures::future::join_all;
+use protocol::Isolation;
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::log::ReadLimits;
@@ -25,7 +26,12 @@ use super::stop_topic;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
+use crate::logs::reads;
+use crate::scheduling::Tenant;
 use crate::telemetry::choices::LinkTask;
+
+/// The tenant that pays for the links' reads from the object store.
+const REMOTE_READER: &str = "(links)";
 
 /// The delay before the next round, if no partition had a batch to copy.
 const IDLE_DELAY: Duration = Duration::from_millis(50);
@@ -122,12 +128,12 @@ impl Copier {
         for (hosted, durable) in &led {
             match self.cursors.entry(hosted.key()).or_insert(Cursor::Unknown(now + BACKOFF, None)) {
                 Cursor::At(at) if at.end < *durable => {
-                    by_leader.entry(at.leader).or_default().push((&**hosted, *at, *durable));
+                    by_leader.entry(at.leader).or_default().push((hosted, *at, *durable));
                 }
                 Cursor::At(_) => {}
                 Cursor::Unknown(due, why) => {
                     problems.extend(why.clone());
-                    unknown.extend((*due <= now).then_some(&**hosted));
+                    unknown.extend((*due <= now).then_some(hosted));
                 }
             }
         }
@@ -236,7 +242,7 @@ impl Copier {
 
     async fn read(
         &self,
-        hosted: &HostedPartition,
+        hosted: &Arc<HostedPartition>,
         from: Offset,
         limits: ReadLimits,
     ) -> Result<Vec<RecordBatch>, Failure> {
@@ -247,11 +253,17 @@ impl Copier {
 /// Reads batches, beginning with the one that contains an offset or else the next. Returns none if the offset is outside the log.
 pub(super) async fn read_batches(
     broker: &Arc<Broker>,
-    hosted: &HostedPartition,
+    hosted: &Arc<HostedPartition>,
     from: Offset,
     limits: ReadLimits,
 ) -> Result<Vec<RecordBatch>, String> {
-    let plan = hosted.lock().map_err(|code| code.to_string())?.log().read(from, limits);
+    let plan = {
+        let partition = hosted.lock().map_err(|code| code.to_string())?;
+        let offsets = partition.offsets();
+        let is_remote = (offsets.start..offsets.local_start).contains(&from);
+        (!is_remote).then(|| partition.log().read(from, limits))
+    };
+    let Some(plan) = plan else { return Box::pin(read_remote(broker, hosted, from, limits)).await };
     let Ok(plan) = plan else { return Ok(Vec::new()) };
     let chunks = match plan.try_resident() {
         Some(chunks) => chunks,
@@ -262,6 +274,23 @@ pub(super) async fn read_batches(
     };
     let read = chunks.into_iter().flat_map(batches);
     read.map(|batch| batch.map_err(|error| error.to_string())).collect()
+}
+
+/// Reads batches that only the object store has.
+async fn read_remote(
+    broker: &Broker,
+    hosted: &Arc<HostedPartition>,
+    from: Offset,
+    limits: ReadLimits,
+) -> Result<Vec<RecordBatch>, String> {
+    let (tenant, isolation) = (Tenant::Principal(REMOTE_READER.into()), Isolation::ReadUncommitted);
+    let read =
+        reads::read(&broker.partitions, &tenant, (hosted, from), limits.max_bytes, isolation);
+    let chunk =
+        read.await.map_err(|code| format!("cannot read offset {from} from the store: {code}"))?;
+    let mut read = chunk.batches;
+    read.retain(|batch| batch.header().next_offset() <= limits.up_to);
+    Ok(read)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]

@@ -7,6 +7,7 @@
 //! leave a gap in the sequence of a producer that it knows. A window therefore continues only with the idempotent producer whose batch the
 //! source has just accepted.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -43,7 +44,7 @@ const BY_NAME_MAX: i16 = 12;
 
 /// Consecutive batches, of which the first begins at the end of the source's log.
 struct Window<'a> {
-    hosted: &'a HostedPartition,
+    hosted: &'a Arc<HostedPartition>,
     at: Position,
     batches: Vec<RecordBatch>,
 }
@@ -52,8 +53,8 @@ struct Window<'a> {
 pub(super) async fn copy<'a>(
     copier: &Copier,
     leader: NodeId,
-    due: &[(&'a HostedPartition, Position, Offset)],
-) -> Vec<(&'a HostedPartition, Result<Position, Failure>)> {
+    due: &[(&'a Arc<HostedPartition>, Position, Offset)],
+) -> Vec<(&'a Arc<HostedPartition>, Result<Position, Failure>)> {
     let (mut results, mut left) = (Vec::new(), due.iter());
     while left.len() > 0 {
         // Connecting may take long, so it comes before `read` checks the leadership.
@@ -92,7 +93,7 @@ pub(super) async fn copy<'a>(
 /// Reads the batches of a window. It ends before a batch that cannot be copied.
 async fn read(
     copier: &Copier,
-    hosted: &HostedPartition,
+    hosted: &Arc<HostedPartition>,
     at: Position,
     up_to: Offset,
 ) -> Result<Vec<RecordBatch>, Failure> {

@@ -81,6 +81,14 @@ fn only_a_review_brings_back_a_dismissed_partition() {
 }
 
 #[test]
+fn a_broker_without_a_store_lists_nothing_for_uploads() {
+    let fixture = Fixture::new(Chore::Retention);
+    fixture.change();
+    fixture.hosted.review();
+    assert!(!fixture.hosted.enrolment.agendas.has_listed(Chore::Upload, LogDirId(0)));
+}
+
+#[test]
 fn a_log_that_was_read_is_cooled_twice() {
     let fixture = Fixture::new(Chore::Cooling);
     let cool = |visit: &Visit| {

@@ -138,6 +138,10 @@ impl Scrubber {
                 is_flawed = true;
                 if let Ok(mut partition) = hosted.lock_briefly() {
                     partition.log_mut().mark_beyond_repair(&segment);
+                    // Retention offloads the segment if the store has its records.
+                    if partition.tier().is_some() {
+                        self.partitions.want_retention();
+                    }
                 }
             }
         }

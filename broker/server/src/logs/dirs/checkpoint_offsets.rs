@@ -81,7 +81,7 @@ impl CheckpointOffsets {
             offsets.flushed.max(offsets.high_watermark) <= offsets.end,
             "a checkpoint of {id} lies beyond the log end: {offsets:?}"
         );
-        self.set_log(id, offsets.start, offsets.flushed, offsets.high_watermark);
+        self.set_log(id, offsets.local_start, offsets.flushed, offsets.high_watermark);
     }
 
     fn set_log(&mut self, id: &TopicPartition, start: Offset, flushed: Offset, visible: Offset) {

@@ -41,7 +41,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 
 /// Returns whether this broker runs the tasks of the whole cluster.
 pub(super) fn is_planner(partitions: &Partitions, image: &Image) -> bool {
-    image.brokers().active().next().is_some_and(|first| first.id == partitions.services.node_id)
+    image.brokers().is_planner(partitions.services.node_id)
 }
 
 /// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach its own advertised address.

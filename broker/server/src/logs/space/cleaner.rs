@@ -187,7 +187,9 @@ impl Cleaner<'_> {
                 continue;
             }
             // A link compares the batches of both clusters, and cannot copy a gap back.
-            if image.links().topic(visit.hosted.topic_id).is_none() {
+            let is_linked = image.links().topic(visit.hosted.topic_id).is_some();
+            // A tombstone must outlast the older values in the store. The leader gives that part up once it has all records.
+            if !is_linked && image.remote().log(visit.hosted.key()).is_none() {
                 jobs.extend(self.job(&visit));
             }
         }

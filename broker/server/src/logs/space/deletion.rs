@@ -7,15 +7,25 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use config::TopicConfig;
-use engine::partition::{Circumstances, Policy, Reason};
+use engine::metadata::REMOTE_VERSION;
+use engine::partition::{Circumstances, Offload, Policy, Reason};
 use protocol::ErrorCode;
 use protocol::extension::{FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
 use storage::log::SegmentAge;
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
 use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
 use crate::logs::hosted::{HostedPartition, Partition};
+use crate::logs::remote::proposals::current_epoch;
+use crate::logs::topic::tail;
+
+/// The replica in a [`FreeSpace`] request that asks only for offloads.
+pub(super) const ONLY_OFFLOADS: NodeId = NodeId(-1);
+
+/// The number of a partition's oldest runs and segments that the planner of the budgets hears of.
+const DESCRIBED_MAX: usize = 1_000;
 
 impl Partitions {
     /// Returns what a topic allows to be deleted. The broker's own topics and the audit log lose no record early.
@@ -32,6 +42,7 @@ impl Partitions {
             retention_bytes: set(config.retention_bytes),
             budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_own()),
             min_ms: set(config.retention_min_ms).filter(|_| !is_own()),
+            tail: tail(config).filter(|_| !name.is_internal()),
         }
     }
 
@@ -57,6 +68,12 @@ impl Partitions {
         circumstances: &Circumstances,
     ) -> Result<Range<Offset>, ErrorCode> {
         let deleted = partition.delete(reason, circumstances)?;
+        if !deleted.is_empty() && partition.tier().is_some() {
+            self.proposals.want(hosted.key());
+            if matches!(reason, Reason::Request(_)) {
+                self.proposals.hurry();
+            }
+        }
         let id = &hosted.id;
         let from = deleted.start;
         let to = deleted.end;
@@ -72,6 +89,37 @@ impl Partitions {
         info!(partition = %id, %from, %to, limit, "deleted the oldest records");
         self.dirs[hosted.log_dir()].want_checkpoints();
         Ok(deleted)
+    }
+
+    /// Removes the local copies of uploaded records from a locked partition, as far as a reason asks for it. That loses nothing. Blocks.
+    pub(super) fn offload(
+        &self,
+        (hosted, partition): (&HostedPartition, &mut Partition),
+        reason: Offload,
+        circumstances: &Circumstances,
+    ) {
+        // Without the feature, the controller would refuse each new log start of a partition that waits for uploads.
+        if circumstances.policy.tail.is_none() || !self.has_remote_logs() {
+            return;
+        }
+        // The settings may be newer than this leader epoch, which ends when the remote log is removed. Its runs are garbage then.
+        if current_epoch(&self.image(), hosted, partition).is_none() {
+            return;
+        }
+        let removed = partition.offload(reason, circumstances);
+        if !removed.is_empty() {
+            let (from, to) = (removed.start, removed.end);
+            debug!(partition = %hosted.id, %from, %to, ?reason, "removed the local copies of uploaded records");
+            self.dirs[hosted.log_dir()].want_checkpoints();
+        }
+        if partition.next_upload().is_some_and(|upload| upload.is_awaited) {
+            hosted.note_for(Chore::Upload);
+        }
+    }
+
+    /// Returns whether the metadata may have remote logs.
+    pub(super) fn has_remote_logs(&self) -> bool {
+        self.image().features().level(REMOTE_VERSION) > 0
     }
 
     /// Returns the partitions of the expendable topics with a policy of this kind, each with its topic's configuration.
@@ -98,14 +146,14 @@ impl Partitions {
             let circumstances = self.circumstances(&hosted, &config);
             let limit =
                 partition.deletable(Reason::Budget(Offset(i64::MAX)), &circumstances).ok()?;
-            let all = Vec::from_iter(partition.log().segment_ages());
+            let all = Vec::from_iter(partition.segment_ages());
             let deletable = all.iter().take_while(|it| it.end <= limit);
             Some(PartitionSegments {
                 topic_id: hosted.topic_id.0,
                 partition: hosted.id.partition.get(),
                 leader_epoch: partition.leader().ok()?.epoch().get(),
                 bytes: all.iter().map(|it| it.live_bytes as i64).sum(),
-                segments: deletable.map(|it| segment_size(it, it.live_bytes)).collect(),
+                segments: oldest_sizes(deletable),
             })
         };
         let limited = self.partitions_with(|policy| policy.budget_bytes.is_some());
@@ -128,6 +176,9 @@ impl Partitions {
     pub(crate) fn free_space(&self, request: &FreeSpace) -> Vec<NewStart> {
         let image = self.image();
         let replica = NodeId(request.replica);
+        if replica == ONLY_OFFLOADS {
+            return request.partitions.iter().filter_map(|it| self.offload_before(it)).collect();
+        }
         let free = |wanted: &NewStart| {
             let topic = image.topics().by_id(TopicId(wanted.topic_id))?;
             let known = topic.partition(PartitionIndex(wanted.partition))?;
@@ -137,7 +188,10 @@ impl Partitions {
             }
             self.with_leader(wanted, |hosted, partition, config| {
                 let now = self.services.platform.clock.instant();
-                let lacks_room = partition.note_pressure(replica, config.min_insync_replicas, now);
+                // A tiered topic must not lose its history for the sake of a few records that are on their way to the store.
+                let awaits_upload = self.expects_offloads((hosted, &*partition), config);
+                let lacks_room = partition.note_pressure(replica, config.min_insync_replicas, now)
+                    && !awaits_upload;
                 let circumstances =
                     Circumstances { lacks_room, ..self.circumstances(hosted, config) };
                 let reason = Reason::Pressure(Offset(wanted.start));
@@ -151,6 +205,16 @@ impl Partitions {
             })
         };
         request.partitions.iter().filter_map(free).collect()
+    }
+
+    /// Offloads a partition up to a local start. Returns the highest one that needs no further upload.
+    fn offload_before(&self, wanted: &NewStart) -> Option<NewStart> {
+        self.with_leader(wanted, |hosted, partition, config| {
+            let circumstances = self.circumstances(hosted, config);
+            let reason = Offload::Before(Offset(wanted.start));
+            self.offload((hosted, &mut *partition), reason, &circumstances);
+            Some(NewStart { start: partition.offloadable().get(), ..*wanted })
+        })
     }
 
     fn report_early_deletion(
@@ -189,8 +253,37 @@ impl Partitions {
     }
 }
 
+/// Describes the oldest of these segments. If there are more, a last one that fits into no excess makes the planner stop there, so that
+/// it does not take younger records from other partitions instead.
+fn oldest_sizes<'a>(mut segments: impl Iterator<Item = &'a SegmentAge>) -> Vec<SegmentSize> {
+    let oldest = segments.by_ref().take(DESCRIBED_MAX);
+    let mut sizes = Vec::from_iter(oldest.map(|it| segment_size(it, it.live_bytes)));
+    sizes.extend(segments.next().map(|it| segment_size(it, i64::MAX.unsigned_abs())));
+    sizes
+}
+
 /// Describes a segment that counts as `bytes`. One of unknown age counts as young as the next one.
 pub(crate) fn segment_size(segment: &SegmentAge, bytes: u64) -> SegmentSize {
     let youngest = segment.youngest.map_or(i64::MAX, |time| time.get());
     SegmentSize { end: segment.end.get(), bytes: bytes as i64, youngest }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::partition::budget::{Excess, oldest_segments};
+    use protocol::ids::TimestampMs;
+
+    use super::*;
+
+    #[test]
+    fn a_long_history_costs_another_partition_no_younger_records() {
+        let segment = |end| {
+            let youngest = Some(TimestampMs(end));
+            SegmentAge { end: Offset(end), bytes: 1, live_bytes: 1, youngest }
+        };
+        let long = oldest_sizes(Vec::from_iter((1..=3_000).map(segment)).iter());
+        let short = oldest_sizes([segment(5_000)].iter());
+        let starts = oldest_segments(&[&long[..], &short[..]], Excess::AtMost(2_000));
+        assert_eq!(starts, [Some(Offset(1_000)), None]);
+    }
 }

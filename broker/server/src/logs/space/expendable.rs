@@ -1,4 +1,5 @@
-//! The expendable topics: those that may lose records early, because they have a budget or `retention.min.ms`.
+//! The expendable topics: those that may lose records early, because they have a budget or `retention.min.ms`, or local
+//! copies, because they are tiered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,6 +10,7 @@ use engine::partition::Policy;
 use protocol::ids::TopicName;
 
 use crate::logs::Partitions;
+use crate::logs::topic::tail;
 
 /// The expendable topics among those with overrides.
 #[derive(Debug, Default)]
@@ -23,7 +25,9 @@ impl Expendable {
     fn follow(&mut self, configs: &Configs, resolve: impl Fn(&ConfigValues) -> TopicConfig) {
         for name in configs.topics_changed_since(&self.configs) {
             let limits = configs.of_topic(&name).map(|values| early_limits(&resolve(values)));
-            match limits.filter(|it| it.budget_bytes.is_some() || it.min_ms.is_some()) {
+            let is_limited =
+                |it: &Policy| it.budget_bytes.or(it.min_ms).is_some() || it.tail.is_some();
+            match limits.filter(is_limited) {
                 Some(limits) => self.topics.insert(name, limits),
                 None => self.topics.remove(&name),
             };
@@ -59,6 +63,7 @@ fn early_limits(config: &TopicConfig) -> Policy {
         retention_bytes: None,
         budget_bytes: set(config.retention_topic_bytes),
         min_ms: set(config.retention_min_ms),
+        tail: tail(config),
     }
 }
 

@@ -1,26 +1,28 @@
 //! Disk pressure: frees bytes and inodes on a file system that is fuller than `log.dir.usage.max.percent`.
 //!
-//! Regular retention runs first. Then the broker gives up its copies of deleted topics, and after those the oldest segments of the topics
-//! that have opted in with `retention.min.ms`, as far as their leaders agree. It deletes nothing unless that
-//! [helps](Capacity::relief). Space comes free a moment later, so each round counts the [purged logs](Remains) as free, and chooses
-//! the same segments as the last one.
+//! Regular retention runs first. Then tiered topics give up the segments that the store has, which loses nothing. Then the broker gives
+//! up its copies of deleted topics, and after those the oldest segments of the topics that have opted in with `retention.min.ms`, as far
+//! as their leaders agree. It deletes nothing unless that [helps](Capacity::relief). Space comes free a moment later, so each round
+//! counts the [purged logs](Remains) as free, and chooses the same segments as the last one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use engine::metadata::eviction;
+use engine::partition::Policy;
 use engine::partition::budget::{Capacity, Excess, oldest_segments};
 use futures::future::join_all;
 use protocol::extension::{FreeSpace, NewStart, SegmentSize};
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::budgets::call;
-use super::deletion::segment_size;
+use super::deletion::{ONLY_OFFLOADS, segment_size};
 use super::remains::Remains;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::Key;
 use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
 
 /// The number of checks after which a disk that stays under pressure is relieved again, unless that is urgent.
@@ -28,6 +30,9 @@ const PRESSURE_ROUNDS: u64 = 5;
 
 /// Partitions, each with its leader.
 type Starts = Vec<(NodeId, NewStart)>;
+
+/// The local starts that tiered partitions are about to get.
+type Offloaded = BTreeMap<Key, i64>;
 
 /// Empties the trash of a log dir, and frees more while it is under pressure. Runs until the log dir fails.
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
@@ -96,40 +101,82 @@ async fn free_bytes(
     remains: &Remains,
 ) {
     let limits = report(partitions, log_dir).await;
-    let expendable = partitions.blocking(|partitions| partitions.expendable_segments(limits)).await;
+    let (bytes, offloaded) = Box::pin(offload(partitions, log_dir, bytes)).await;
+    let expendable =
+        partitions.blocking(move |it| it.expendable_segments(limits, &offloaded)).await;
     let Ok((limits, logs)) = expendable else { return };
     let image = partitions.image();
     let holdings = remains.holdings(&image, |room| room.bytes);
     let in_trash: u64 = holdings.iter().map(|(_, bytes)| bytes).sum();
-    let in_logs: u64 = logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum();
-    let excess = bytes.relief(in_trash + in_logs);
+    let excess = bytes.relief(in_trash + size_of_all(&logs));
     let why = format!("a disk of broker {} is under pressure", partitions.services.node_id);
     trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
 
-    let excess = Excess::AtLeast(excess.saturating_sub(in_trash) as i64);
+    let wanted = oldest_starts(limits, &logs, excess.saturating_sub(in_trash));
+    partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());
+    ask_leaders(partitions, partitions.services.node_id, wanted).await;
+}
+
+/// Lets tiered topics give up their oldest uploaded segments. Returns the capacity as it will be afterwards, and their new starts.
+async fn offload(
+    partitions: &Arc<Partitions>,
+    log_dir: LogDirId,
+    bytes: Capacity,
+) -> (Capacity, Offloaded) {
+    if !partitions.has_remote_logs() {
+        return (bytes, Offloaded::new());
+    }
+    let tiered = partitions.blocking(move |it| it.opted_in(log_dir, |it| it.tail.is_some())).await;
+    let limits = ask_leaders(partitions, ONLY_OFFLOADS, tiered.unwrap_or_default()).await;
+    let uploaded =
+        partitions.blocking(|it| it.expendable_segments(limits, &Offloaded::new())).await;
+    let (limits, logs) = uploaded.unwrap_or_default();
+    let (excess, in_store) = (bytes.relief(u64::MAX), size_of_all(&logs));
+    let mut wanted = oldest_starts(limits.clone(), &logs, excess);
+    let offloaded: Offloaded = wanted.iter().map(|(_, it)| (key_of(it), it.start)).collect();
+    if in_store < excess {
+        // The upload of the other records becomes urgent, so that a later round can free them.
+        wanted.extend(partitions.blocking(|it| it.seal_all(limits)).await.unwrap_or_default());
+    }
+    ask_leaders(partitions, ONLY_OFFLOADS, wanted).await;
+    let freed = in_store.min(excess);
+    let (used, free) = (bytes.used.saturating_sub(freed), bytes.free + freed);
+    (Capacity { used, free, ..bytes }, offloaded)
+}
+
+fn key_of(start: &NewStart) -> Key {
+    (TopicId(start.topic_id), PartitionIndex(start.partition))
+}
+
+fn size_of_all(logs: &[Vec<SegmentSize>]) -> u64 {
+    logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum()
+}
+
+/// Returns the starts that free at least `excess` bytes of these partitions, if their segments in `logs` have that many.
+fn oldest_starts(limits: Starts, logs: &[Vec<SegmentSize>], excess: u64) -> Starts {
+    let excess = Excess::AtLeast(excess as i64);
     let starts = oldest_segments(&Vec::from_iter(logs.iter().map(Vec::as_slice)), excess);
     let wanted = limits.into_iter().zip(starts).filter_map(|((leader, limit), start)| {
         Some((leader, NewStart { start: start?.get(), ..limit }))
     });
-    let wanted: Starts = wanted.collect();
-    partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());
-    ask_leaders(partitions, wanted).await;
+    wanted.collect()
 }
 
 /// Reports the pressure to the leaders of the partitions that have opted in, and returns the highest log starts that they would accept.
 async fn report(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
-    let opted_in = partitions.blocking(move |partitions| partitions.opted_in(log_dir)).await;
-    ask_leaders(partitions, opted_in.unwrap_or_default()).await
+    let opted_in =
+        partitions.blocking(move |it| it.opted_in(log_dir, |it| it.min_ms.is_some())).await;
+    ask_leaders(partitions, partitions.services.node_id, opted_in.unwrap_or_default()).await
 }
 
 /// Asks the leaders for these log starts, and returns the highest ones that they would accept.
-async fn ask_leaders(partitions: &Arc<Partitions>, starts: Starts) -> Starts {
+async fn ask_leaders(partitions: &Arc<Partitions>, replica: NodeId, starts: Starts) -> Starts {
     let mut requests = BTreeMap::<NodeId, Vec<NewStart>>::new();
     for (leader, start) in starts {
         requests.entry(leader).or_default().push(start);
     }
     let ask = async |(leader, starts)| {
-        let request = FreeSpace { replica: partitions.services.node_id.get(), partitions: starts };
+        let request = FreeSpace { replica: replica.get(), partitions: starts };
         let limits = call(partitions, leader, request, Partitions::free_space).await;
         limits.into_iter().flatten().map(move |limit| (leader, limit))
     };
@@ -155,10 +202,10 @@ impl Partitions {
         }
     }
 
-    /// Returns the partitions in a log dir whose topics have `retention.min.ms`, each with the start 0.
-    fn opted_in(&self, log_dir: LogDirId) -> Starts {
+    /// Returns the partitions in a log dir whose topics have a policy of this kind, each with the start 0.
+    fn opted_in(&self, log_dir: LogDirId, is_wanted: fn(Policy) -> bool) -> Starts {
         let image = self.image();
-        let all = self.partitions_with(|policy| policy.min_ms.is_some());
+        let all = self.partitions_with(is_wanted);
         let here = all.into_iter().filter(|(hosted, _)| hosted.log_dir() == log_dir);
         let starts = here.filter_map(|(hosted, _)| {
             let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
@@ -170,15 +217,38 @@ impl Partitions {
         starts.collect()
     }
 
-    /// Returns the partitions that are open here, and for each one the local segments below its limit. Blocks.
-    fn expendable_segments(&self, limits: Starts) -> (Starts, Vec<Vec<SegmentSize>>) {
+    /// Rolls the large active segments of these partitions. Returns for each one the end of its sealed segments. Blocks.
+    fn seal_all(&self, starts: Starts) -> Starts {
+        let seal = |(leader, wanted): (NodeId, NewStart)| {
+            let (hosted, _) = self.hosted_with_config(key_of(&wanted))?;
+            let mut partition = hosted.lock_briefly().ok().filter(|it| it.is_in_service())?;
+            let log = partition.log();
+            if log.active_bytes() >= BUDGET_SEGMENT_BYTES_MIN as u64 && log.suspect_from().is_none()
+            {
+                // A failure fences the log, which the upkeep reports.
+                drop(partition.log_mut().roll_if_there_is_room());
+            }
+            let start = partition.log().segments().last()?.base_offset.get();
+            Some((leader, NewStart { start, ..wanted }))
+        };
+        starts.into_iter().filter_map(seal).collect()
+    }
+
+    /// Returns the partitions that are open here, and for each one the local segments below its limit that are not offloaded. Blocks.
+    fn expendable_segments(
+        &self,
+        limits: Starts,
+        offloaded: &Offloaded,
+    ) -> (Starts, Vec<Vec<SegmentSize>>) {
         let topics = self.registry.topics();
         let list = |(leader, limit): (NodeId, NewStart)| {
             let topic = topics.by_id(TopicId(limit.topic_id))?;
             let partition =
                 topic.partition(PartitionIndex(limit.partition))?.lock_briefly().ok()?;
             let below = partition.log().segment_ages().take_while(|it| it.end.get() <= limit.start);
-            let segments = Vec::from_iter(below.map(|it| segment_size(&it, it.bytes)));
+            let gone = offloaded.get(&key_of(&limit));
+            let kept = below.filter(|it| gone.is_none_or(|start| it.end.get() > *start));
+            let segments = Vec::from_iter(kept.map(|it| segment_size(&it, it.bytes)));
             Some(((leader, limit), segments))
         };
         limits.into_iter().filter_map(list).unzip()

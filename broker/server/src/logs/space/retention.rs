@@ -1,13 +1,13 @@
-//! Retention: deletes old segments. It runs at its interval, after a trim or a change of configuration, and every second while a disk
-//! of the cluster is full, because only a leader can let its followers delete records. It visits only the logs that have changed, or whose
-//! deadline has come.
+//! Retention: deletes old segments, and the local copies of uploaded ones. It runs at its interval, after a trim or a change of
+//! configuration, and every second while a disk of the cluster is full, because only a leader can let its followers delete records. It
+//! visits only the logs that have changed, or whose deadline has come.
 
 use std::sync::Arc;
 
 use config::TopicConfig;
-use engine::partition::Reason;
+use engine::partition::{Offload, Reason};
 use protocol::ids::TimestampMs;
-use storage::log::{AppendError, Log, Removal};
+use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
 use crate::logs::Partitions;
@@ -74,8 +74,9 @@ impl Partitions {
     /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].
     pub(in crate::logs) fn delete_old_segments(&self, log_dir: LogDirId) {
         let _pass = self.dirs[log_dir].retention.lock();
-        let state = |log: &Log| {
-            (log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
+        let state = |partition: &Partition| {
+            let (log, start) = (partition.log(), partition.decided_start());
+            (start, log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
         };
         for visit in self.visits(Chore::Retention, log_dir) {
             let hosted = &visit.hosted;
@@ -83,9 +84,9 @@ impl Partitions {
             if self.dirs[hosted.log_dir()].has_failed() {
                 continue;
             }
-            let before = state(partition.log());
+            let before = state(&partition);
             match self.retain(hosted, partition.unnoticed(), &visit.config) {
-                Ok(deadline) if state(partition.log()) == before => visit.end(deadline),
+                Ok(deadline) if state(&partition) == before => visit.end(deadline),
                 Ok(_) => hosted.note_change(),
                 Err(error) => {
                     warn!(partition = %hosted.id, %error, "cannot delete old segments");
@@ -116,9 +117,16 @@ impl Partitions {
             // A copy refuses both.
             _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
         }
+        self.proposals.note(hosted, partition, config);
         if partition.log().suspect_from().is_some() {
             // Its files are the evidence of the damage.
             return Ok(Some(NEXT_PASS));
+        }
+        // The store has an intact copy of records that no replica can repair.
+        let damaged = partition.log().unavailable().map(|lost| lost.up_to);
+        let replaced = damaged.filter(|end| *end <= partition.offloadable());
+        for reason in replaced.map(Offload::Before).into_iter().chain([Offload::Retention]) {
+            self.offload((hosted, &mut *partition), reason, &circumstances);
         }
         partition.log_mut().roll_if_due(self.services.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
@@ -130,7 +138,7 @@ impl Partitions {
         if retained.segments > 0 {
             let segments = retained.segments;
             let bytes = retained.bytes;
-            let start = partition.offsets().start.get();
+            let start = partition.offsets().local_start.get();
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
         if let Some(removal) = retained.removal {
@@ -143,7 +151,9 @@ impl Partitions {
         if awaits_roll || partition.has_unwritten_start() {
             return Ok(Some(NEXT_PASS));
         }
-        Ok(partition.next_deletion(&circumstances).into_iter().chain(log.next_roll()).min())
+        let limits =
+            [partition.next_deletion(&circumstances), partition.next_offload(&circumstances)];
+        Ok(limits.into_iter().flatten().chain(log.next_roll()).min())
     }
 }
 

@@ -1,6 +1,7 @@
 //! `sapwood cluster …`
 
 mod api_versions;
+mod backups;
 mod brokers;
 pub(crate) mod cause;
 pub(crate) mod checks;
@@ -58,6 +59,8 @@ pub enum Cluster {
     Apply(file::Apply),
     /// List the log directories of brokers, with their free space
     Logdirs(logdirs::Logdirs),
+    /// List the backups in the object store, or claim those of a cluster that is gone
+    Backups(backups::Backups),
     /// Show the metadata quorum: its leader and the progress of its members
     Quorum(quorum::Quorum),
     /// Show the features that the cluster uses, and the levels that its brokers support
@@ -91,6 +94,7 @@ impl Cluster {
             Self::Diff(diff) => Box::pin(diff.run(out)).await,
             Self::Apply(apply) => Box::pin(apply.run(out)).await,
             Self::Logdirs(logdirs) => logdirs.run(out).await,
+            Self::Backups(backups) => Box::pin(backups.run(out)).await,
             Self::Quorum(quorum) => quorum.run(out).await,
             Self::Features(features) => features.run(out).await,
             Self::Upgrade(upgrade) => upgrade.run(out).await,

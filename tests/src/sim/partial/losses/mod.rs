@@ -79,12 +79,12 @@ fn log_dir(stage: &Stage) -> std::path::PathBuf {
     stage.world.shape.dirs().next().expect("a node has a log dir")
 }
 
-fn any_node(stage: &mut Stage) -> NodeId {
+pub(super) fn any_node(stage: &mut Stage) -> NodeId {
     *stage.world.shape.brokers().choose(&mut stage.rng).expect("there is a broker")
 }
 
 /// Ends a node's process in any way.
-async fn halt(stage: &mut Stage, id: NodeId) {
+pub(super) async fn halt(stage: &mut Stage, id: NodeId) {
     stage.note(format!("node {id} halts"));
     match stage.rng.random_range(0..3) {
         0 => stage.node(id).die(Crash::PowerCut),

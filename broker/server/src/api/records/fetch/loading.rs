@@ -100,6 +100,7 @@ impl Attempt {
             if records.memory.take().is_some_and(|memory| memory.bytes() > 0) {
                 had_records = true;
                 records.bytes = Bytes::new();
+                records.aborted.clear();
                 records.cold = None;
                 records.aborted_search = None;
             }

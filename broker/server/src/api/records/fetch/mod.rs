@@ -6,10 +6,11 @@
 //! and a fetch that found too little data waits until a partition advances or `max_wait_ms` expires.
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers from before Kafka 0.11
-//! need a [`conversion`].
+//! need a [`conversion`]. Records before the local start come from the [`history`].
 
 mod conversion;
 mod counting;
+mod history;
 mod loading;
 mod readable;
 mod reader;
@@ -175,6 +176,8 @@ struct Attempt {
     pass: PassId,
     /// True if there is enough data for a response.
     is_enough: bool,
+    /// True if it has no records, but some are on their way from the store.
+    needs_store: bool,
     /// The time after which a quota that has withheld records allows more.
     resumes_in: Option<Duration>,
 }
@@ -261,10 +264,12 @@ impl FetchContext {
         };
         let Visits { pass, results, pauses, has_revoked, .. } = visits;
         self.broker.metrics.totals.fetch_visits.add(results.len() as u64);
+        let needs_store = pass.is_empty() && results.iter().any(|it| it.arrival().is_some());
         Attempt {
             results,
             pass: pass_id,
-            is_enough: self.wait.is_zero() || has_revoked || pass.is_enough(),
+            needs_store,
+            is_enough: (self.wait.is_zero() && !needs_store) || has_revoked || pass.is_enough(),
             resumes_in: pauses.into_values().filter(|pause| !pause.is_zero()).min(),
         }
     }
@@ -366,7 +371,7 @@ impl FetchContext {
             if let Some(elsewhere) = partition.redirect(&self.rack_peers, wanted) {
                 return Ok(elsewhere);
             }
-            match throttled_follower {
+            let fetched = match throttled_follower {
                 _ if is_withheld => fetch_nothing(&partition, fetch),
                 Some(follower) if !partition.has_in_sync(follower) => {
                     self.fetch_throttled(&partition, fetch)
@@ -375,10 +380,18 @@ impl FetchContext {
                     self.fetch_to_convert(topics, hosted?, &partition, fetch)
                 }
                 _ => partition.fetch(fetch),
-            }
+            };
+            self.with_history(topics, hosted?, &partition, wanted, fetched)
         });
-        let Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted } =
-            fetched?;
+        let Fetched {
+            plan,
+            remote,
+            offsets,
+            diverging,
+            is_sync_awaited,
+            preferred_replica,
+            aborted,
+        } = fetched?;
         let mut records = Records {
             hosted: Arc::clone(hosted?),
             from: wanted.from,
@@ -391,9 +404,11 @@ impl FetchContext {
             aborted_search: aborted,
             aborted: Vec::new(),
             cold: None,
+            arrival: None,
             memory: None,
         };
         plan.map_or(Ok(()), |plan| self.load_resident(&mut records, plan))?;
+        remote.map_or(Ok(()), |plan| self.load_remote(&mut records, &plan, pass))?;
         Ok(records)
     }
 

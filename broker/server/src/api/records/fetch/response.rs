@@ -166,12 +166,15 @@ fn partition(
                 None => data,
             };
             let data = data.with_high_watermark(records.offsets.high_watermark.get());
-            let data = match reader {
-                Reader::Replica { .. } => for_follower(data, &records),
-                Reader::Consumer(_) => data,
+            // A follower copies only the local log.
+            let (data, start) = match reader {
+                Reader::Replica { .. } => {
+                    (for_follower(data, &records), records.offsets.local_start)
+                }
+                Reader::Consumer(_) => (data, records.offsets.start),
             };
             data.with_last_stable_offset(records.offsets.last_stable.get())
-                .with_log_start_offset(records.offsets.start.get())
+                .with_log_start_offset(start.get())
                 .with_aborted_transactions(aborted)
                 .with_records(Some(records.bytes))
         }

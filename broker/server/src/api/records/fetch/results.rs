@@ -13,6 +13,7 @@ use storage::segment::txn_index::AbortedTransaction;
 
 use crate::api::records::fetch_sessions::Key;
 use crate::logs::hosted::HostedPartition;
+use crate::logs::remote::cache::Arrival;
 use crate::logs::{Partitions, reads};
 use crate::scheduling::Charge;
 
@@ -40,6 +41,8 @@ pub(super) struct Records {
     pub(super) aborted_search: Option<AbortedSearch>,
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) cold: Option<Box<ReadPlan>>,
+    /// Set if the records are on their way from the store.
+    pub(super) arrival: Option<Arrival>,
     /// Pays for the records until the response is built. The connection pays from then on.
     pub(super) memory: Option<Charge>,
 }
@@ -51,6 +54,10 @@ impl PartitionResult {
 
     pub(super) fn has_records(&self) -> bool {
         self.outcome.as_ref().is_ok_and(|records| !records.bytes.is_empty())
+    }
+
+    pub(super) fn arrival(&self) -> Option<&Arrival> {
+        self.outcome.as_ref().ok()?.arrival.as_ref()
     }
 
     pub(super) fn is_wanted(&self) -> bool {

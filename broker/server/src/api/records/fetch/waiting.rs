@@ -5,14 +5,34 @@ use std::sync::Arc;
 use engine::partition::WaiterId;
 use tokio::time::{Instant, timeout_at};
 
-use super::results::Records;
+use super::results::{PartitionResult, Records};
 use super::{Attempt, FetchContext};
 use crate::logs::hosted::HostedPartition;
+use crate::logs::remote::cache::Arrival;
 use crate::logs::signal::Signal;
 
 impl FetchContext {
     /// Waits until another attempt may find more. Returns `false` if the time is up.
     pub(super) async fn wait_for_more(&self, attempt: &Attempt, deadline: Instant) -> bool {
+        let arrivals: Vec<_> =
+            attempt.results.iter().filter_map(PartitionResult::arrival).cloned().collect();
+        if arrivals.is_empty() {
+            return self.wait_for_partitions(attempt, deadline).await;
+        }
+        // A fetch with a short wait would otherwise come back empty, again and again, until the store has responded.
+        let remote_wait = self.broker.config().remote.fetch_max_wait;
+        let deadline = match attempt.needs_store {
+            true => deadline + remote_wait.saturating_sub(self.wait),
+            false => deadline,
+        };
+        tokio::select! {
+            biased;
+            has_time = self.wait_for_partitions(attempt, deadline) => has_time,
+            () = Box::pin(Arrival::first_of(arrivals)) => true,
+        }
+    }
+
+    async fn wait_for_partitions(&self, attempt: &Attempt, deadline: Instant) -> bool {
         let resumes =
             attempt.resumes_in.map(|pause| Instant::now() + pause).filter(|at| *at < deadline);
         let until = resumes.unwrap_or(deadline);

@@ -24,6 +24,7 @@ use crate::api::records::resources::affordable_bytes;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
+use crate::logs::remote::cache::{Arrival, NotRead};
 use crate::queues::partition::{Attachment, Bell, SharePartition};
 use crate::queues::sessions::{Place, Session};
 use crate::scheduling::Charge;
@@ -64,6 +65,8 @@ pub(super) struct Acquisition {
     /// Pays for the records until the response is built.
     memory: Charge,
     bell: Arc<Bell>,
+    /// The records that are on their way from the store. They are acquired only when they have arrived.
+    arrivals: Vec<Arrival>,
     /// The partitions, in the order in which they are read.
     seats: Vec<(Place, Result<Seat, ErrorCode>)>,
     /// The records and bytes that the response still has room for.
@@ -98,6 +101,7 @@ impl Acquisition {
             meter,
             memory,
             bell: Arc::default(),
+            arrivals: Vec::new(),
             seats: Vec::new(),
             demand: Demand {
                 member: Arc::clone(&session.holder),
@@ -188,10 +192,12 @@ impl Acquisition {
             } else if seats.iter().any(|(_, seat)| seat.is_err()) {
                 self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
             }
+            let arrival = Box::pin(Arrival::first_of(std::mem::take(&mut self.arrivals)));
             tokio::select! {
                 biased;
                 _ = timeout_at(wake_at.min(self.deadline), self.bell.0.notified()) => {}
                 _ = has_ended.changed() => {}
+                () = arrival => {}
             }
         }
         self.deliveries
@@ -265,7 +271,7 @@ impl Acquisition {
 
     /// Reads somewhat more than the member can take. Returns `None` if the fetch should wait for more records.
     async fn read(
-        &self,
+        &mut self,
         share: &SharePartition,
         turn: &Turn,
         offsets: &Offsets,
@@ -279,12 +285,17 @@ impl Acquisition {
         let wanted =
             turn.record_bytes.saturating_mul(records * 3 / 2).max(2 * self.bytes_min).max(least);
         let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
-        let chunk =
-            reads::read(&self.broker.partitions, &self.account.tenant, place, bytes_max, isolation)
-                .await?;
-        let Some(end) = chunk.batches.last().map(|batch| batch.header().next_offset()) else {
-            return Ok(None);
+        let (partitions, tenant) = (&self.broker.partitions, &self.account.tenant);
+        let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
+        let chunk = match read {
+            Ok(chunk) => chunk,
+            Err(NotRead::Failed(code)) => return Err(code),
+            Err(NotRead::Pending(arrival)) => {
+                self.arrivals.push(arrival);
+                return Ok(None);
+            }
         };
+        let Some(end) = chunk.end() else { return Ok(None) };
         let is_short =
             chunk.bytes.len() < self.bytes_min && end >= offsets.visible(isolation) && !is_last;
         // Only the first partition of a response may exceed the limit.

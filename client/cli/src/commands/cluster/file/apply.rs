@@ -66,7 +66,11 @@ impl Apply {
                     .for_each(|loss| note(format!("this deletes {loss}")));
             }
         }
-        self.confirm.ask(&self.diff.brokers, &format!("make {changes}{losses}?"))?;
+        let remote = match step::remote_losses(&steps).count() {
+            0 => String::new(),
+            count => format!(", and lose the remote records of {}", counted(count, "topic")),
+        };
+        self.confirm.ask(&self.diff.brokers, &format!("make {changes}{losses}{remote}?"))?;
         for (at, step) in steps.iter().enumerate() {
             executor.take(step).await.map_err(|failure| {
                 let done = step::count(&steps[..at]);

@@ -76,6 +76,11 @@ impl Diff {
         };
         let steps = planner.steps();
         self.print(out, &steps)?;
+        for topic in step::remote_losses(&steps) {
+            note(format!(
+                "warning: this deletes the records of topic {topic:?} in the object store"
+            ));
+        }
         let more = step::count(&Planner { prune: true, ..planner }.steps())
             .saturating_sub(step::count(&steps));
         if more > 0 {

@@ -19,7 +19,10 @@ use protocol::ids::TopicName;
 use super::fetch::ITEMS_MAX;
 use super::lockout::Caller;
 use super::state::{State, Topic, User, Values, is_temporary};
-use super::step::{Edit, Step};
+use super::step::{BACKUP, Edit, Step, TIERING};
+
+/// The keys that only an explicit `null` unsets. Without them, records could be lost, or be uploaded against their owner's will.
+const NEVER_PRUNED: [&str; 3] = ["deletion.protection", TIERING, BACKUP];
 
 /// The inputs of a plan.
 #[derive(Clone, Copy, Debug)]
@@ -100,7 +103,7 @@ impl Planner<'_> {
                 (Some(Some(_)), Some(None)) => self.update_passwords,
                 (Some(Some(_)), None) | (Some(None), Some(_)) => true,
                 (None, Some(Some(_))) => {
-                    self.prune && !is_temporary(key) && key != "deletion.protection"
+                    self.prune && !is_temporary(key) && !NEVER_PRUNED.contains(&key.as_str())
                 }
                 // A secret is never exported, so its absence from the file means nothing.
                 (None, Some(None)) | (None | Some(None), None) => false,

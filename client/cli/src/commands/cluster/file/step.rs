@@ -63,6 +63,11 @@ const COLUMNS: &[Column] = &[
     Column::prose("after"),
 ];
 
+/// The key that keeps a topic's old records only in the object store.
+pub(super) const TIERING: &str = "remote.storage.enable";
+/// The key that allows a topic's records in the object store.
+pub(super) const BACKUP: &str = "remote.backup.enable";
+
 /// The text in place of a secret.
 const SECRET: &str = "(secret)";
 
@@ -91,6 +96,16 @@ pub(super) fn listing(steps: &[Step]) -> Listing {
 /// Returns the number of changes, which is that of the rows in the table.
 pub(super) fn count(steps: &[Step]) -> usize {
     steps.iter().map(|step| step.rows().len()).sum()
+}
+
+/// Returns the topics whose records the steps delete from the object store.
+pub(super) fn remote_losses(steps: &[Step]) -> impl Iterator<Item = &str> {
+    steps.iter().filter_map(|step| match step {
+        Step::Configure(Resource::Topic(name), edits) => {
+            edits.iter().any(Edit::deletes_remote_records).then_some(name.as_str())
+        }
+        _ => None,
+    })
 }
 
 /// Describes an ACL without its principal: `allow Read on topic orders`.
@@ -178,6 +193,19 @@ fn new_topic(topic: &NewTopic) -> Vec<Row> {
 }
 
 impl Edit {
+    fn deletes_remote_records(&self) -> bool {
+        let is = |value: Option<&str>, word: &str| {
+            value.is_some_and(|it| it.trim().eq_ignore_ascii_case(word))
+        };
+        let (before, after) =
+            (self.before.as_ref().and_then(Option::as_deref), self.after.as_deref());
+        match self.key.as_str() {
+            TIERING => is(before, "true") && !is(after, "true"),
+            BACKUP => is(after, "false"),
+            _ => false,
+        }
+    }
+
     fn row(&self, kind: &'static str, name: &str) -> Row {
         let is_secret = self.before == Some(None) || Settings::is_secret(&self.key);
         let shown = |value: Option<&String>| match value {

@@ -1,0 +1,135 @@
+//! The requests that decide which objects in the store count (docs/decisions/tiered-storage.md).
+
+use protocol::ErrorCode;
+use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId};
+use storage::remote::RemoteUpdate;
+use uuid::Uuid;
+
+use super::links::raise_epoch;
+use super::{ApiError, Draft};
+use crate::metadata::codec::structs;
+use crate::metadata::{
+    BackupRecord, ConfigResource, ConfigValues, Image, REMOTE_VERSION, RemoteLogRecord,
+};
+
+/// The proposals of one broker. Those of a deposed leader are ignored. A leader reads the outcome from its image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UpdateRemoteLogs {
+    /// The proposals.
+    pub proposals: Vec<RemoteProposal>,
+}
+
+/// A leader's proposal for one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RemoteProposal {
+    /// The topic id and the index of the partition.
+    pub partition: (TopicId, PartitionIndex),
+    /// The leader's epoch.
+    pub leader_epoch: LeaderEpoch,
+    /// `None` gives up the remote log, because the topic is to stay out of the store and all its records are local.
+    pub update: Option<RemoteUpdate>,
+}
+
+/// A request for the next round of a chain. The reply is its number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BeginBackup {
+    /// The chain, which may be new.
+    pub chain: Uuid,
+    /// The current time.
+    pub time: TimestampMs,
+}
+
+/// An operator's request to treat foreign backups as this cluster's, because the other cluster is gone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClaimBackups {
+    /// The chain and the round of each backup.
+    pub backups: Vec<(Uuid, u64)>,
+    /// The current time, from which they expire.
+    pub time: TimestampMs,
+}
+
+structs! {
+    UpdateRemoteLogs { proposals }
+    RemoteProposal { partition, leader_epoch, update }
+    BeginBackup { chain, time }
+    ClaimBackups { backups, time }
+}
+
+pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
+    check_feature(draft.image())?;
+    for &RemoteProposal { partition: key, leader_epoch, update } in &request.proposals {
+        let (image, (topic_id, partition)) = (draft.image(), key);
+        let Some(topic) = image.topics().by_id(topic_id) else { continue };
+        if topic.partition(partition).is_none_or(|it| it.leader_epoch != leader_epoch) {
+            continue;
+        }
+        let known = image.remote().log(key);
+        match update.map(|update| known.cloned().unwrap_or_default().admit(update)) {
+            Some(update)
+                if update.span.is_none() && known.is_some_and(|it| it.start == update.start) => {}
+            Some(update) => {
+                draft.add(RemoteLogRecord { topic_id, partition, update: Some(update) });
+            }
+            // The leader may have removed local records since it asked.
+            None if draft.topic_rules(&topic.name).is_tiered => {}
+            None => remove_log(key, leader_epoch, draft),
+        }
+    }
+    Ok(())
+}
+
+/// Removes a remote log. A new leader epoch fences the proposals that would bring it back, and lets the leader start afresh.
+fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Draft) {
+    let (topic_id, partition) = key;
+    if draft.image().remote().log(key).is_some() {
+        draft.add(RemoteLogRecord { topic_id, partition, update: None });
+    }
+    raise_epoch(topic_id, partition, epoch, draft);
+}
+
+/// Gives up the records that only the store has, if a topic's tiering has just been disabled. Its owner must have agreed (KIP-950).
+pub(super) fn follow_config(
+    resource: &ConfigResource,
+    before: &ConfigValues,
+    draft: &mut Draft,
+) -> Result<(), ApiError> {
+    let topic = resource.as_topic().and_then(|name| draft.image().topic(&name).cloned());
+    let Some(topic) = topic.filter(|_| draft.rules_of(before).is_tiered) else { return Ok(()) };
+    let after = draft.topic_rules(&topic.name);
+    if after.is_tiered {
+        return Ok(());
+    }
+    if !after.deletes_on_disable {
+        let message = "disabling remote.storage.enable deletes the records that only the store has; set \
+                       remote.log.delete.on.disable=true to do that, or remote.log.copy.disable=true to keep them";
+        return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+    }
+    for (index, partition) in topic.numbered() {
+        remove_log((topic.id, index), partition.leader_epoch, draft);
+    }
+    Ok(())
+}
+
+pub(super) fn begin_backup(request: &BeginBackup, draft: &mut Draft) -> Result<u64, ApiError> {
+    check_feature(draft.image())?;
+    let round = draft.image().remote().last_round().map_or(0, |last| last.number).saturating_add(1);
+    draft.add(BackupRecord { chain: request.chain, round, time: request.time });
+    Ok(round)
+}
+
+pub(super) fn claim_backups(request: &ClaimBackups, draft: &mut Draft) -> Result<(), ApiError> {
+    check_feature(draft.image())?;
+    for &(chain, round) in &request.backups {
+        if !draft.image().remote().has_begun(chain, round) {
+            draft.add(BackupRecord { chain, round, time: request.time });
+        }
+    }
+    Ok(())
+}
+
+fn check_feature(image: &Image) -> Result<(), ApiError> {
+    if image.features().level(REMOTE_VERSION) > 0 {
+        return Ok(());
+    }
+    Err(ApiError::new(ErrorCode::InvalidRequest, format!("feature {REMOTE_VERSION} is disabled")))
+}

@@ -1,0 +1,378 @@
+//! A random test of two replicas, the controller and a store.
+//!
+//! Elections are unclean, disks are lost, and a deposed leader continues until it reads the metadata. Proposals, listings, writes and the
+//! deletions of the sweep are lost, late or repeated.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::rc::Rc;
+
+use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch, batches};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicName, TopicPartition};
+use storage::disk::MemDisk;
+use storage::files::{Budget, OpenFiles};
+use storage::log::{Log, LogConfig, Opening, ReadLimits};
+use storage::producer::Origin;
+use storage::remote::{RemoteLog, Run, RunName};
+
+use super::Harness;
+use super::remote::{KEY, begin_epoch, epoch, submit, with_topic};
+use crate::controller::RemoteProposal;
+use crate::machine::Instant;
+use crate::partition::{
+    Circumstances, LeaderOffsets, Leadership, Offload, Partition, Policy, Reason, Tail, Truncation,
+};
+
+const NOW: TimestampMs = TimestampMs(0);
+
+type Replica = Partition<Rc<Cell<bool>>>;
+
+/// A write that the store may or may not have done yet. Each batch has one record.
+#[derive(Clone)]
+struct Put {
+    replica: usize,
+    name: RunName,
+    batches: Vec<RecordBatch>,
+}
+
+/// A listing on its way to a replica.
+#[derive(Clone)]
+struct Listing {
+    replica: usize,
+    epoch: LeaderEpoch,
+    as_of: Offset,
+    runs: Vec<Run>,
+}
+
+struct World {
+    seed: u64,
+    random: u64,
+    harness: Harness,
+    replicas: [Replica; 2],
+    /// The replica that the metadata names.
+    leader: usize,
+    store: BTreeMap<String, Put>,
+    puts: Vec<Put>,
+    proposals: Vec<RemoteProposal>,
+    listings: Vec<Listing>,
+    /// The keys that a sweep has chosen.
+    garbage: Vec<String>,
+    /// Each record that has ever counted.
+    counted: BTreeMap<Offset, RecordBatch>,
+    /// The highest log start that the metadata has had.
+    start: Offset,
+    /// The highest offset that a deletion has named. No later record may disappear.
+    deleted: Offset,
+}
+
+#[test]
+fn no_order_of_events_loses_changes_or_revives_an_uploaded_record() {
+    let mut histories = 0;
+    for seed in 0..200 {
+        let mut world = World::new(seed);
+        let mut had_history = false;
+        for _ in 0..500 {
+            world.step();
+            world.check_store();
+            world.check_leader();
+            let offsets = world.replicas[world.leader].offsets();
+            had_history |= offsets.start < offsets.local_start;
+        }
+        histories += usize::from(had_history);
+        world.check_recovery();
+    }
+    assert!(histories >= 50, "only {histories} seeds have offloaded a record");
+}
+
+impl World {
+    fn new(seed: u64) -> Self {
+        Self {
+            seed,
+            random: seed,
+            harness: with_topic(),
+            replicas: [empty_replica(), empty_replica()],
+            leader: 0,
+            store: BTreeMap::new(),
+            puts: Vec::new(),
+            proposals: Vec::new(),
+            listings: Vec::new(),
+            garbage: Vec::new(),
+            counted: BTreeMap::new(),
+            start: Offset::ZERO,
+            deleted: Offset::ZERO,
+        }
+    }
+
+    fn below(&mut self, bound: usize) -> usize {
+        self.random = self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (self.random >> 33) as usize % bound
+    }
+
+    fn step(&mut self) {
+        let who = if self.below(5) == 0 { 1 - self.leader } else { self.leader };
+        let count = 1 + self.below(3) as i64;
+        // Most messages are recent.
+        let age = if self.below(3) == 0 { self.below(8) } else { 0 };
+        let offsets = self.replicas[who].offsets();
+        match self.below(40) {
+            0..5 => self.append(who),
+            5 if age > 0 => self.elect(),
+            6..10 => self.begin_upload(who, count),
+            10..14 => self.write(age, true),
+            14 => self.write(age, false),
+            15..19 => self.propose(who),
+            19..23 => self.deliver_proposal(age),
+            23..28 => self.read_metadata(who),
+            28..30 => self.list(who),
+            30..32 => self.deliver_listing(age),
+            32..34 => self.offload(who, offsets.local_start.plus(count)),
+            34 if age > 0 => self.delete(who, offsets.start.plus(count)),
+            35 => self.copy(count - 1),
+            36 => self.choose_garbage(),
+            37 => self.delete_garbage(),
+            38 => drop(self.replicas[who].log_mut().roll_if_there_is_room()),
+            _ => self.append(who),
+        }
+    }
+
+    fn remote(&self) -> Option<RemoteLog> {
+        self.harness.controller.image().remote().log(KEY).cloned()
+    }
+
+    fn has_current_leader(&self) -> bool {
+        self.replicas[self.leader].leader().is_ok_and(|it| it.epoch() == epoch(&self.harness))
+    }
+
+    fn elect(&mut self) {
+        self.leader = self.below(2);
+        if self.below(4) == 0 {
+            self.replicas[self.leader] = empty_replica();
+        }
+        begin_epoch(&mut self.harness);
+    }
+
+    fn read_metadata(&mut self, who: usize) {
+        let (epoch, remote, is_new) =
+            (epoch(&self.harness), self.remote(), !self.has_current_leader());
+        let replica = &mut self.replicas[who];
+        if who != self.leader {
+            return replica.follow(NodeId(2), epoch);
+        }
+        if is_new {
+            if let Some(remote) = &remote {
+                replica.continue_remote(remote, |_| Ok(())).expect("the disk works");
+            }
+            replica.become_leader(Leadership::alone(NodeId(1), epoch), Instant::default());
+            replica.take_over_remote(remote.as_ref());
+        }
+        if let Some(remote) = &remote {
+            replica.follow_remote(epoch, remote);
+            assert!(replica.offsets().start >= remote.start, "seed {}: revived", self.seed);
+        }
+    }
+
+    fn append(&mut self, who: usize) {
+        let replica = &mut self.replicas[who];
+        if replica.leader().is_ok() {
+            let mut batch = BatchBuilder::new(BatchOptions::default());
+            batch.append(NOW, None, Some(b"x"), &[]);
+            let batch = batch.build(Offset::ZERO).expect("a batch");
+            replica.append(vec![batch], NOW, Origin::Client { verified: false }).expect("it leads");
+            sync(replica);
+        }
+    }
+
+    /// Replaces the follower with a copy of the leader that lacks the last records.
+    fn copy(&mut self, lacking: i64) {
+        if !self.has_current_leader() {
+            return;
+        }
+        let (leader, epoch) = (&self.replicas[self.leader], epoch(&self.harness));
+        let (start, end) = (leader.offsets().local_start, leader.offsets().end.plus(-lacking));
+        let records = read(leader, start..end);
+        let records = Vec::from_iter(records.iter().flat_map(|batch| batch.bytes().to_vec()));
+        let mut follower = empty_replica();
+        follower.follow(NodeId(2), epoch);
+        follower.truncate_to_leader(epoch, Truncation::StartAt(start), |_| Ok(())).expect("empty");
+        let reported = LeaderOffsets { start, high_watermark: start, synced: start };
+        follower.append_copied(epoch, records.into(), reported, NOW).expect("it follows");
+        sync(&mut follower);
+        self.replicas[1 - self.leader] = follower;
+    }
+
+    fn begin_upload(&mut self, who: usize, count: i64) {
+        let number = self.below(1 << 30) as u64;
+        let replica = &mut self.replicas[who];
+        let Some(next) = replica.next_upload() else { return };
+        let first = next.from;
+        let end = if next.is_repeated { next.up_to } else { next.up_to.min(first.plus(count)) };
+        let batches = read(replica, first..end);
+        let last_epoch = batches.last().expect("it has records").header().partition_leader_epoch;
+        let span = replica.begin_upload(&next, end, number).expect("nothing has changed");
+        let run = Run { span, first, end, last_epoch, youngest: NOW, bytes: 1 };
+        self.puts.push(Put { replica: who, name: RunName { partition: KEY, run }, batches });
+    }
+
+    fn write(&mut self, age: usize, is_answered: bool) {
+        let Some(put) = self.puts.iter().nth_back(age) else { return };
+        if let Some(before) = self.store.insert(put.name.key(), put.clone()) {
+            assert_eq!(before.batches, put.batches, "seed {}: a name is reused", self.seed);
+        }
+        if is_answered {
+            self.replicas[put.replica].finish_upload(put.name.run);
+        }
+    }
+
+    fn propose(&mut self, who: usize) {
+        let replica = &self.replicas[who];
+        if let (Ok(leader), Some(update)) = (replica.leader(), replica.remote_update()) {
+            let (leader_epoch, update) = (leader.epoch(), Some(update));
+            self.proposals.push(RemoteProposal { partition: KEY, leader_epoch, update });
+        }
+    }
+
+    fn deliver_proposal(&mut self, age: usize) {
+        if let Some(proposal) = self.proposals.iter().nth_back(age) {
+            submit(&mut self.harness, *proposal);
+        }
+    }
+
+    fn list(&mut self, who: usize) {
+        let replica = &self.replicas[who];
+        if let (Ok(leader), Some(tier)) = (replica.leader(), replica.tier()) {
+            let runs = self.store.values().map(|put| put.name.run).collect();
+            let (epoch, as_of) = (leader.epoch(), tier.log().end());
+            self.listings.push(Listing { replica: who, epoch, as_of, runs });
+        }
+    }
+
+    fn deliver_listing(&mut self, age: usize) {
+        if let Some(it) = self.listings.iter().nth_back(age).cloned() {
+            self.replicas[it.replica].note_listing(it.epoch, it.as_of, it.runs);
+        }
+    }
+
+    fn offload(&mut self, who: usize, before: Offset) {
+        self.replicas[who].offload(Offload::Before(before), &tiered());
+    }
+
+    fn delete(&mut self, who: usize, before: Offset) {
+        if self.replicas[who].delete(Reason::Request(before), &tiered()).is_ok() {
+            self.deleted = self.deleted.max(before);
+        }
+    }
+
+    fn choose_garbage(&mut self) {
+        let image = self.harness.controller.image();
+        let unneeded = self.store.iter().filter(|(_, put)| !image.needs_run(&put.name));
+        self.garbage.extend(unneeded.map(|(key, _)| key.clone()));
+    }
+
+    fn delete_garbage(&mut self) {
+        for key in self.garbage.drain(..) {
+            self.store.remove(&key);
+        }
+    }
+
+    /// Checks that the store has all records of the spans, and that a record which has counted stays until it is deleted.
+    fn check_store(&mut self) {
+        let (seed, remote) = (self.seed, self.remote().unwrap_or_default());
+        assert!((self.start..=self.deleted).contains(&remote.start), "seed {seed}: {remote:?}");
+        self.start = remote.start;
+        let runs = self.store.values().filter(|put| remote.contains(&put.name.run));
+        let mut stored = BTreeMap::new();
+        for batch in runs.flat_map(|put| &put.batches) {
+            let offset = batch.header().base_offset;
+            assert!(stored.insert(offset, batch).is_none(), "seed {seed}: runs overlap");
+            self.counted.entry(offset).or_insert_with(|| batch.clone());
+        }
+        for (offset, batch) in self.counted.range(remote.start..) {
+            assert_eq!(stored.get(offset), Some(&batch), "seed {seed}");
+        }
+        for offset in each(self.deleted..remote.end()) {
+            assert!(stored.contains_key(&offset), "seed {seed}: {offset} is lost: {remote:?}");
+        }
+    }
+
+    /// Checks that the leader agrees with the store, and finds each record that it does not have.
+    fn check_leader(&self) {
+        if !self.has_current_leader() {
+            return;
+        }
+        let (seed, leader) = (self.seed, &self.replicas[self.leader]);
+        let (offsets, end) = (leader.offsets(), self.remote().unwrap_or_default().end());
+        assert!(offsets.start <= self.deleted && offsets.end >= end, "seed {seed}: {offsets:?}");
+        for batch in read(leader, offsets.local_start.max(self.deleted)..end) {
+            let counted = self.counted.get(&batch.header().base_offset);
+            assert!(counted.is_none_or(|it| *it == batch), "seed {seed}: {batch:?} differs");
+        }
+        for offset in each(self.deleted..offsets.local_start) {
+            let tier = leader.tier().filter(|_| offset < end);
+            let is_found = tier.is_some_and(|it| !it.is_listed() || it.find(offset).is_some());
+            assert!(is_found, "seed {seed}: {offset} cannot be read: {tier:?}");
+        }
+    }
+
+    /// Checks that the leader can upload and offload everything once nothing fails.
+    fn check_recovery(&mut self) {
+        let who = self.leader;
+        self.read_metadata(who);
+        self.delete(who, self.deleted.min(self.replicas[who].offsets().end));
+        while self.replicas[who].next_upload().is_some() {
+            self.begin_upload(who, 3);
+            self.write(0, true);
+        }
+        self.propose(who);
+        self.deliver_proposal(0);
+        self.read_metadata(who);
+        self.list(who);
+        self.deliver_listing(0);
+        let end = self.replicas[who].offsets().end;
+        self.offload(who, end);
+        self.check_store();
+        self.check_leader();
+        let leader = &self.replicas[who];
+        let state = (leader.offsets().local_start, leader.remote_update());
+        assert_eq!(state, (end, None), "seed {}: {:?}", self.seed, leader.tier());
+    }
+}
+
+fn tiered() -> Circumstances {
+    let policy = Policy { deletes: true, tail: Some(Tail::default()), ..Policy::default() };
+    Circumstances { policy, ..Circumstances::default() }
+}
+
+fn each(offsets: Range<Offset>) -> impl Iterator<Item = Offset> {
+    (offsets.start.get()..offsets.end.get()).map(Offset)
+}
+
+fn empty_replica() -> Replica {
+    let topic = TopicName::new("t").expect("a valid topic name");
+    let opening = Opening {
+        topic_id: Some(KEY.0),
+        clean_shutdown: false,
+        recovery_point: Offset::ZERO,
+        log_start_offset: Offset::ZERO,
+        now: NOW,
+    };
+    let files = OpenFiles::new(MemDisk::new().any(), Budget::default());
+    let opened = Log::open(&files, Path::new("t-0"), LogConfig::default(), opening);
+    Partition::new(TopicPartition { topic, partition: KEY.1 }, KEY.0, opened.expect("a new log").0)
+}
+
+fn sync(replica: &mut Replica) {
+    if let Some(task) = replica.unflushed() {
+        drop(replica.flushed(task.run().expect("synced")));
+    }
+}
+
+fn read(replica: &Replica, offsets: Range<Offset>) -> Vec<RecordBatch> {
+    let one = |offset: Offset| {
+        let limits = ReadLimits { max_bytes: 1, up_to: offset.next(), at_least_one: true };
+        let parts = replica.log().read(offset, limits).expect("it is local").load().expect("read");
+        batches(parts.concat().into()).next().expect("there is no gap").expect("it is intact")
+    };
+    each(offsets).map(one).collect()
+}

@@ -1,0 +1,133 @@
+//! The objects in the store that belong to this cluster: the runs of its partitions, and its backups.
+
+use protocol::ids::{PartitionIndex, TimestampMs, TopicId};
+use storage::remote::{RemoteLog, RunName};
+use uuid::Uuid;
+
+use super::Image;
+use crate::metadata::map::ChunkedMap;
+use crate::metadata::record::{BackupRecord, Record, RemoteLogRecord};
+
+/// The number of chains that are remembered. A new one begins every hour.
+const CHAINS_MAX: usize = 4_096;
+
+/// The remote logs of live and deleted topics, and the chains of backups.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Remote {
+    logs: ChunkedMap<(TopicId, PartitionIndex), RemoteLog>,
+    chains: ChunkedMap<Uuid, Round>,
+}
+
+/// The last round of a chain: of the backups that one process has taken within an hour. Its backup may not have been written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Round {
+    /// Counts the rounds of all chains.
+    pub number: u64,
+    /// The time at which it began.
+    pub time: TimestampMs,
+}
+
+impl Remote {
+    /// Returns whether there is neither a remote log nor a chain.
+    pub fn is_empty(&self) -> bool {
+        self.logs.is_empty() && self.chains.is_empty()
+    }
+
+    /// Returns the remote log of a partition, if it is uploaded.
+    pub fn log(&self, partition: (TopicId, PartitionIndex)) -> Option<&RemoteLog> {
+        self.logs.get(&partition)
+    }
+
+    /// Returns all remote logs.
+    pub fn logs(&self) -> impl Iterator<Item = (&(TopicId, PartitionIndex), &RemoteLog)> {
+        self.logs.iter()
+    }
+
+    /// Returns the remote logs of a topic.
+    pub fn logs_of(&self, topic: TopicId) -> impl Iterator<Item = (PartitionIndex, &RemoteLog)> {
+        self.logs.range(move |key| key.0.cmp(&topic)).map(|((_, index), log)| (*index, log))
+    }
+
+    /// Returns the last round of a chain, if the chain is this cluster's.
+    pub fn round(&self, chain: Uuid) -> Option<Round> {
+        self.chains.get(&chain).copied()
+    }
+
+    /// Returns the last round of all.
+    pub fn last_round(&self) -> Option<Round> {
+        self.chains.values().copied().max_by_key(|round| round.number)
+    }
+
+    /// Returns whether this cluster has begun a round. If not, its backup is *foreign*: another cluster uses the bucket.
+    pub fn has_begun(&self, chain: Uuid, number: u64) -> bool {
+        self.round(chain).is_some_and(|last| number <= last.number)
+    }
+
+    /// Returns whether a run counts.
+    pub fn contains(&self, name: &RunName) -> bool {
+        self.log(name.partition).is_some_and(|log| log.contains(&name.run))
+    }
+
+    pub(super) fn fold_log(&mut self, record: &RemoteLogRecord) {
+        let key = (record.topic_id, record.partition);
+        let Some(update) = &record.update else {
+            self.logs.remove(&key);
+            return;
+        };
+        let mut log = self.log(key).cloned().unwrap_or_default();
+        log.apply(update);
+        self.logs.insert(key, log);
+    }
+
+    pub(super) fn fold_backup(&mut self, record: &BackupRecord) {
+        self.chains.insert(record.chain, Round { number: record.round, time: record.time });
+        if self.chains.len() > CHAINS_MAX {
+            // A claimed chain may have any number.
+            let others = self.chains.iter().filter(|(chain, _)| **chain != record.chain);
+            let oldest = others.min_by_key(|(_, round)| round.time);
+            if let Some(chain) = oldest.map(|(chain, _)| *chain) {
+                self.chains.remove(&chain);
+            }
+        }
+    }
+
+    pub(super) fn forget_topic(&mut self, topic: TopicId) {
+        for index in Vec::from_iter(self.logs_of(topic).map(|(index, _)| index)) {
+            self.logs.remove(&(topic, index));
+        }
+    }
+
+    pub(super) fn list(&self, records: &mut Vec<Record>) {
+        for (&(topic_id, partition), log) in self.logs.iter() {
+            let record = |update| RemoteLogRecord { topic_id, partition, update: Some(update) };
+            records.extend(log.to_updates().into_iter().map(record).map(Record::from));
+        }
+        for (&chain, round) in self.chains.iter() {
+            records.push(BackupRecord { chain, round: round.number, time: round.time }.into());
+        }
+    }
+}
+
+impl Image {
+    /// Returns the objects in the store that belong to this cluster.
+    pub fn remote(&self) -> &Remote {
+        &self.remote
+    }
+
+    /// Returns whether two images are equal apart from their chains of backups. It skips the parts that they share.
+    pub fn differs_only_in_chains(&self, other: &Self) -> bool {
+        let mut this = self.clone();
+        this.remote.chains = other.remote.chains.clone();
+        this == *other
+    }
+
+    /// Returns whether a run counts, or its leader may still commit it. If not, and the run was listed before this image was
+    /// taken, no later image needs it either.
+    pub fn needs_run(&self, name: &RunName) -> bool {
+        let (topic, index) = name.partition;
+        let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));
+        let is_open = partition.is_some_and(|it| it.leader_epoch <= name.run.span.epoch);
+        let is_ahead = self.remote.log(name.partition).is_none_or(|log| log.end() < name.run.end);
+        self.remote.contains(name) || (is_open && is_ahead)
+    }
+}

@@ -1,0 +1,195 @@
+//! The history of a partition: the records before its local start, which only its leader reads, from the runs in the store.
+
+use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicId};
+use storage::log::{ReadLimits, Unread};
+use storage::remote::{Run, RunName};
+
+use super::{Partition, Tier, Waiter};
+
+/// A planned read from one run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemotePlan {
+    /// The topic id and the index of the partition.
+    pub partition: (TopicId, PartitionIndex),
+    /// The run with the first offset, and then those that a reader needs next. Empty if that run is unknown.
+    pub runs: Vec<Run>,
+    /// True if the leader knows all runs, so that an unknown one is missing.
+    pub is_listed: bool,
+    /// The first offset. The batch that contains it is returned whole.
+    pub from: Offset,
+    /// The limits. The read stops at the local start.
+    pub limits: ReadLimits,
+    /// True if the reader needs the aborted transactions.
+    pub wants_aborted: bool,
+}
+
+impl RemotePlan {
+    /// The maximum number of runs after the first one.
+    pub const AHEAD_MAX: usize = 8;
+
+    /// Returns the names of its runs.
+    pub fn names(&self) -> impl Iterator<Item = RunName> {
+        self.runs.iter().map(|run| RunName { partition: self.partition, run: *run })
+    }
+}
+
+impl<W: Waiter> Partition<W> {
+    /// Returns whether the log starts before the local start.
+    pub fn has_history(&self) -> bool {
+        self.tier_with_history().is_some()
+    }
+
+    /// Plans a read of one batch at an offset, if that is in the history.
+    pub(super) fn plan_remote(&self, from: Offset) -> Option<RemotePlan> {
+        let up_to = self.log.start_offset();
+        let tier = self.tier().filter(|_| from < up_to)?;
+        let runs = tier.find(from).into_iter().flat_map(|at| tier.runs().range(at..));
+        let runs = runs.take_while(|run| run.first < up_to).take(1 + RemotePlan::AHEAD_MAX);
+        Some(RemotePlan {
+            partition: (self.topic_id, self.id.partition),
+            runs: runs.copied().collect(),
+            is_listed: tier.is_listed(),
+            from,
+            limits: ReadLimits { max_bytes: 0, up_to, at_least_one: true },
+            wants_aborted: false,
+        })
+    }
+
+    /// Plans a read at the first place of the history, from `from` on, that may have a record with at least this timestamp. An
+    /// unknown run may have any.
+    pub fn history_reaching(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
+        let tier = self.tier_with_history()?;
+        let mut from = from.max(self.offsets().start);
+        for run in tier.runs().range(tier.runs().partition_point(|run| run.end <= from)..) {
+            if run.first > from || run.youngest >= time {
+                break;
+            }
+            from = run.end;
+        }
+        self.plan_remote(from)
+    }
+
+    /// Returns an upper bound for the timestamps in the known runs of the history.
+    pub fn youngest_in_history(&self) -> Option<TimestampMs> {
+        let runs = self.tier_with_history()?.runs().iter();
+        runs.take_while(|run| run.first < self.log.start_offset()).map(|run| run.youngest).max()
+    }
+
+    /// Describes an unread record of the history by the names of the runs alone. Its time lies between those of two runs.
+    pub fn unread_in_history(&self, offset: Offset) -> Option<Unread> {
+        let tier = self.tier_with_history()?;
+        let (at, runs) = (tier.find(offset)?, tier.runs());
+        let Run { first, end, youngest, .. } = runs[at];
+        let oldest = runs[at.saturating_sub(1)].youngest.min(youngest);
+        let part = (offset.get() - first.get()) as f64 / (end.get() - first.get()) as f64;
+        let elapsed = (youngest.get().saturating_sub(oldest.get()) as f64 * part) as i64;
+        let later = runs.range(at + 1..).take_while(|run| run.end <= self.log.start_offset());
+        Some(Unread {
+            offset,
+            timestamp: TimestampMs(oldest.get().saturating_add(elapsed)),
+            youngest,
+            later_bytes: later.map(|run| run.bytes).sum::<u64>() + self.log.size_bytes(),
+        })
+    }
+
+    fn tier_with_history(&self) -> Option<&Tier> {
+        let local_start = self.log.start_offset();
+        self.tier().filter(|tier| tier.start(local_start) < local_start)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ErrorCode;
+    use protocol::ids::LeaderEpoch;
+    use storage::remote::{RemoteLog, Span, SpanId};
+
+    use super::*;
+    use crate::partition::tests::{READER, Woken, led, wanted};
+    use crate::partition::{Fetch, Fetched, Listing, OffsetSpec};
+
+    const EPOCH: LeaderEpoch = LeaderEpoch(1);
+    const SPAN: SpanId = SpanId { epoch: EPOCH, number: 7 };
+
+    /// Returns a log from 5 to 50, which is uploaded up to 40 and local from 25 on. Its runs are not listed.
+    fn tiered() -> Partition<Woken> {
+        let mut partition = led(50);
+        let spans = [Span { id: SPAN, first: Offset(0), end: Offset(40) }].into();
+        partition.take_over_remote(Some(&RemoteLog { start: Offset(5), last_epoch: EPOCH, spans }));
+        partition.advance_local_start(Offset(25));
+        partition
+    }
+
+    /// Returns a run of ten records, whose largest timestamp is a hundred times its end.
+    fn run(first: i64) -> Run {
+        let (end, youngest) = (Offset(first + 10), TimestampMs((first + 10) * 100));
+        Run { span: SPAN, first: Offset(first), end, last_epoch: EPOCH, youngest, bytes: 700 }
+    }
+
+    fn listed(firsts: &[i64]) -> Partition<Woken> {
+        let mut partition = tiered();
+        partition.note_listing(EPOCH, Offset(40), firsts.iter().copied().map(run).collect());
+        partition
+    }
+
+    fn fetch(partition: &Partition<Woken>, from: i64) -> Result<Fetched, ErrorCode> {
+        let wanted = wanted(from);
+        partition.fetch(&Fetch {
+            wanted,
+            at_least_one: true,
+            reader: READER,
+            followers_serve: false,
+        })
+    }
+
+    fn plan(partition: &Partition<Woken>, from: i64) -> Box<RemotePlan> {
+        fetch(partition, from).expect("it is in the log").remote.expect("it is in the history")
+    }
+
+    #[test]
+    fn a_consumer_reads_runs_from_the_log_start_to_the_local_start() {
+        let partition = listed(&[0, 10, 20, 30]);
+        assert_eq!(fetch(&partition, 4).err(), Some(ErrorCode::OffsetOutOfRange));
+        let plan = plan(&partition, 12);
+        assert_eq!((plan.limits.up_to, plan.runs), (Offset(25), vec![run(10), run(20)]));
+        let local = fetch(&partition, 25).expect("it is in the log");
+        assert!(local.remote.is_none() && local.plan.is_some());
+    }
+
+    #[test]
+    fn an_unknown_run_is_not_out_of_range() {
+        let (unlisted, missing) = (plan(&tiered(), 12), plan(&listed(&[0, 20, 30]), 12));
+        assert_eq!((unlisted.is_listed, unlisted.runs), (false, vec![]));
+        assert_eq!((missing.is_listed, missing.runs), (true, vec![]));
+    }
+
+    #[test]
+    fn a_search_by_time_skips_older_runs_but_no_unknown_one() {
+        let first = |firsts: &[i64], time| {
+            let plan = listed(firsts).history_reaching(TimestampMs(time), Offset::ZERO);
+            plan.map(|plan| plan.from.get())
+        };
+        let all = [0, 1_001, 2_001, 3_001].map(|time| first(&[0, 10, 20, 30], time));
+        assert_eq!(all, [Some(5), Some(10), Some(20), None]);
+        assert_eq!(first(&[0, 20, 30], 3_001), Some(10));
+    }
+
+    #[test]
+    fn the_ends_of_the_tiers_are_known_without_a_listing() {
+        use OffsetSpec::{Earliest, EarliestLocal, EarliestPendingUpload, LatestTiered};
+        let partition = tiered();
+        let offset = |spec| match partition.list_offset(spec) {
+            Ok(Listing::Known(listed)) => listed.offset.get(),
+            other => panic!("{other:?}"),
+        };
+        let all = [Earliest, EarliestLocal, LatestTiered, EarliestPendingUpload].map(offset);
+        assert_eq!(all, [5, 25, 39, 40]);
+        assert_eq!(partition.segment_boundaries().expect("it leads")[0], Offset(5));
+    }
+
+    #[test]
+    fn the_time_of_an_unread_record_comes_from_the_names_of_the_runs() {
+        let unread = listed(&[0, 10, 20, 30]).unread_in_history(Offset(15)).expect("it is listed");
+        assert_eq!((unread.timestamp, unread.youngest), (TimestampMs(1_500), TimestampMs(2_000)));
+    }
+}

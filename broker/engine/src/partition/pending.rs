@@ -1,0 +1,72 @@
+//! The rule for when a run is due. Each run costs a request, so a quiet partition waits until its records are old.
+
+use std::time::Duration;
+
+/// The size at which a run is due after an hour.
+const SMALL_RUN_BYTES: u64 = 1 << 20;
+
+const HOUR: Duration = Duration::from_secs(3_600);
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// The records that are [ready](super::Upload) for an upload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PendingRecords {
+    /// Their size.
+    pub bytes: u64,
+    /// The time for which the oldest one has waited.
+    pub age: Duration,
+    /// Set if local retention or a full disk waits for them: the time after which that makes a run due.
+    pub awaited_in: Option<Duration>,
+}
+
+impl PendingRecords {
+    /// Returns the time until a run is due, unless more records arrive. `object_bytes` is the size of a full run.
+    pub fn wait(&self, object_bytes: u64) -> Duration {
+        let age_max = match self.bytes {
+            bytes if bytes >= object_bytes => Duration::ZERO,
+            SMALL_RUN_BYTES.. => HOUR,
+            _ => DAY,
+        };
+        age_max.saturating_sub(self.age).min(self.awaited_in.unwrap_or(Duration::MAX))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{Offset, TimestampMs};
+
+    use super::*;
+    use crate::partition::tests::led;
+    use crate::partition::{Circumstances, Offload, Policy, Tail, Tier};
+
+    #[test]
+    fn local_retention_stays_due_while_it_waits_for_an_upload() {
+        let policy =
+            Policy { tail: Some(Tail { ms: Some(100), bytes: None }), ..Policy::default() };
+        let at =
+            |ms| Circumstances { policy, date: Some(TimestampMs(ms)), ..Circumstances::default() };
+        let mut partition = led(3);
+        assert_eq!(partition.next_offload(&at(50)), Some(TimestampMs(100)));
+        assert_eq!(partition.offload(Offload::Retention, &at(200)), Offset::ZERO..Offset::ZERO);
+        assert!(partition.tier().is_some_and(Tier::is_awaited));
+        assert_eq!(partition.next_offload(&at(200)), Some(TimestampMs(0)));
+    }
+
+    #[test]
+    fn a_run_is_due_when_it_is_full_old_or_awaited() {
+        for (bytes, age, awaited_in, wait) in [
+            (32 << 20, 0, None, 0),
+            (1 << 20, 600, None, 3_000),
+            (1 << 20, 3_600, None, 0),
+            (100, 3_600, None, 82_800),
+            (100, 90_000, None, 0),
+            (100, 0, Some(0), 0),
+            (100, 0, Some(30), 30),
+            (32 << 20, 0, Some(30), 0),
+        ] {
+            let (age, awaited_in) = (Duration::from_secs(age), awaited_in.map(Duration::from_secs));
+            let pending = PendingRecords { bytes, age, awaited_in };
+            assert_eq!(pending.wait(32 << 20).as_secs(), wait, "{pending:?}");
+        }
+    }
+}

@@ -1,0 +1,335 @@
+//! The leader's view of the part of its log that is in an object store (KIP-405).
+//!
+//! ```text
+//!  log start          local start      committed    position            end
+//!      │─── history ───────│───────────────│────────────│─────────────────│
+//!      │──────────── runs that count ──────│─ uploaded ─│
+//! ```
+//!
+//! The leader only *proposes* a new log start or new runs. They count once the metadata has them, and only then are local records
+//! deleted. Nothing here outlasts a leadership.
+
+use std::collections::VecDeque;
+
+use protocol::ids::{LeaderEpoch, Offset};
+use storage::log::SegmentAge;
+use storage::remote::{RemoteLog, RemoteUpdate, Run, Span, SpanId};
+
+use super::{Partition, Waiter};
+
+/// The state of an uploaded partition.
+#[derive(Debug)]
+pub struct Tier {
+    epoch: LeaderEpoch,
+    /// The remote log in the metadata. It is empty before the first commit.
+    log: RemoteLog,
+    /// The log start that the rule for deletion has allowed.
+    pub(super) wanted_start: Offset,
+    /// The runs that count, as far as they are known, in ascending order.
+    runs: VecDeque<Run>,
+    /// True if `runs` has all that the store has.
+    is_listed: bool,
+    /// The span that this leader extends. It ends with the last upload.
+    span: Option<Span>,
+    /// The runs of that span that do not count yet.
+    uploaded: Vec<Run>,
+    /// The end of the run that is being written. A repeated attempt must not write a second one that overlaps it.
+    next_end: Option<Offset>,
+    /// The offset up to which local retention or a full disk waits for uploads.
+    pub(super) awaited: Offset,
+}
+
+/// The records that the next run may have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Upload {
+    /// The leader's epoch.
+    pub epoch: LeaderEpoch,
+    /// The first offset.
+    pub from: Offset,
+    /// The end of the records whose outcome no failure can change.
+    pub up_to: Offset,
+    /// True if an earlier attempt has ended at `up_to`, so that this one must too.
+    pub is_repeated: bool,
+    /// True if local records cannot be deleted before this upload.
+    pub is_awaited: bool,
+    truncations: u64,
+}
+
+impl Tier {
+    fn new(epoch: LeaderEpoch, log: RemoteLog) -> Self {
+        Self {
+            epoch,
+            wanted_start: log.start,
+            runs: VecDeque::new(),
+            is_listed: log.spans.is_empty(),
+            log,
+            span: None,
+            uploaded: Vec::new(),
+            next_end: None,
+            awaited: Offset::ZERO,
+        }
+    }
+
+    /// Returns the remote log, as the leader has last seen it in the metadata.
+    pub fn log(&self) -> &RemoteLog {
+        &self.log
+    }
+
+    /// Returns the known runs that count, in ascending order. If they are [listed](Self::is_listed), a gap is a missing run.
+    pub fn runs(&self) -> &VecDeque<Run> {
+        &self.runs
+    }
+
+    /// Returns whether the runs of earlier leaders are known.
+    pub fn is_listed(&self) -> bool {
+        self.is_listed
+    }
+
+    /// Returns whether local retention or a full disk waits for records that do not count yet.
+    pub fn is_awaited(&self) -> bool {
+        self.awaited > self.log.end()
+    }
+
+    /// Returns the position in [`Self::runs`] of the run with this offset.
+    pub fn find(&self, offset: Offset) -> Option<usize> {
+        let at = self.runs.partition_point(|run| run.end <= offset);
+        self.runs.get(at).filter(|run| run.first <= offset).map(|_| at)
+    }
+
+    /// Returns the offset at which the remote log may end once all uploads and proposals have arrived. A log must never be truncated
+    /// below it.
+    pub fn reach(&self) -> Offset {
+        let begun = self.next_end.or(self.span.map(|span| span.end)).unwrap_or_default();
+        self.log.end().max(begun).max(self.wanted_start)
+    }
+
+    /// Returns the log start offset. Without runs, there is no history that a later local start could hide.
+    pub(super) fn start(&self, local_start: Offset) -> Offset {
+        if self.log.spans.is_empty() { local_start } else { self.log.start.min(local_start) }
+    }
+
+    /// Returns the end of the known runs that cover the log from `from` on without a gap.
+    pub(super) fn covered_from(&self, from: Offset) -> Offset {
+        let mut end = from;
+        for run in self.runs.range(self.runs.partition_point(|run| run.end <= from)..) {
+            if run.first > end {
+                break;
+            }
+            end = run.end;
+        }
+        end
+    }
+
+    /// Describes the runs before the local start like segments. One that reaches beyond it has no size, so no record counts twice.
+    fn history(&self, local_start: Offset) -> impl Iterator<Item = SegmentAge> {
+        let has_history = self.start(local_start) < local_start;
+        let earlier =
+            self.runs.iter().take_while(move |run| has_history && run.first < local_start);
+        earlier.map(move |run| {
+            let bytes = if run.end <= local_start { run.bytes } else { 0 };
+            let live = (run.end.get() - self.log.start.max(run.first).get()) as f64;
+            let live_bytes =
+                (bytes as f64 * live / (run.end.get() - run.first.get()) as f64) as u64;
+            SegmentAge {
+                end: run.end.min(local_start),
+                bytes,
+                live_bytes,
+                youngest: Some(run.youngest),
+            }
+        })
+    }
+
+    fn position(&self, local_start: Offset) -> Offset {
+        let uploaded = self.span.map(|span| span.end).unwrap_or_default();
+        uploaded.max(self.log.end()).max(self.wanted_start).max(local_start)
+    }
+
+    fn follow(&mut self, log: &RemoteLog) {
+        let known_end = self.log.end();
+        self.log = log.clone();
+        self.wanted_start = self.wanted_start.max(log.start);
+        self.runs.extend(self.uploaded.extract_if(.., |run| log.contains(run)));
+        self.uploaded.retain(|run| run.end > log.start);
+        while self.runs.pop_front_if(|run| run.end <= log.start).is_some() {}
+        let Some(last) = log.spans.last() else {
+            self.is_listed = true;
+            return;
+        };
+        // This leader has abandoned that span, and yet its proposal has arrived.
+        if last.end > known_end && self.runs.back().is_none_or(|run| run.end < last.end) {
+            self.is_listed = false;
+        }
+        if self.span.is_some_and(|span| span.id != last.id && span.first < last.end) {
+            self.abandon_span();
+        }
+    }
+
+    fn abandon_span(&mut self) {
+        (self.span, self.next_end) = (None, None);
+        self.uploaded.clear();
+    }
+}
+
+impl<W: Waiter> Partition<W> {
+    /// Returns the state of the uploads, if this broker leads the partition and it has any.
+    pub fn tier(&self) -> Option<&Tier> {
+        self.tier.as_deref()
+    }
+
+    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end.
+    pub fn conflicts_with(&self, remote: &RemoteLog) -> bool {
+        let end = remote.end();
+        let overlaps = !remote.spans.is_empty() && self.log.start_offset() < end;
+        let last = overlaps.then(|| self.log.epochs().epoch_at(Offset(end.get() - 1))).flatten();
+        let is_comparable = remote.last_epoch != LeaderEpoch::NONE;
+        self.log.end_offset() < end
+            || last.is_some_and(|epoch| is_comparable && epoch != remote.last_epoch)
+    }
+
+    /// Takes over the remote log that the metadata has at the start of this leader epoch. The log must not
+    /// [conflict](Self::conflicts_with) with it. Further calls in that epoch do nothing.
+    pub fn take_over_remote(&mut self, remote: Option<&RemoteLog>) {
+        let Ok(epoch) = self.leader().map(super::Leader::epoch) else { return };
+        if self.tier().is_some_and(|tier| tier.epoch == epoch) {
+            return;
+        }
+        // A deletion that this broker has allowed in its last epoch still stands.
+        let wanted = self.tier.take().map(|tier| tier.wanted_start).unwrap_or_default();
+        self.tier = remote.map(|log| Box::new(Tier::new(epoch, log.clone())));
+        match &mut self.tier {
+            Some(tier) => tier.wanted_start = tier.wanted_start.max(wanted),
+            None => self.advance_local_start(wanted),
+        }
+        self.advance_local_start(remote.map(|log| log.start).unwrap_or_default());
+    }
+
+    /// Notes the remote log in an image that shows this leader epoch. Returns whether it has changed.
+    pub fn follow_remote(&mut self, epoch: LeaderEpoch, remote: &RemoteLog) -> bool {
+        let is_news = |tier: &&mut Tier| {
+            let known = &tier.log;
+            *known != *remote && known.start <= remote.start && known.end() <= remote.end()
+        };
+        let Some(tier) = self.tier_in(epoch).filter(is_news) else { return false };
+        tier.follow(remote);
+        self.advance_local_start(remote.start);
+        self.settle();
+        true
+    }
+
+    /// Notes a listing of the partition's runs. It was requested when the remote log ended at `as_of`.
+    pub fn note_listing(&mut self, epoch: LeaderEpoch, as_of: Offset, mut listed: Vec<Run>) {
+        let Some(tier) = self.tier_in(epoch) else { return };
+        listed.retain(|run| run.end <= as_of && tier.log.contains(run));
+        listed.extend(tier.runs.iter().filter(|run| run.end > as_of));
+        listed.sort_by_key(|run| run.first);
+        listed.dedup_by_key(|run| run.first);
+        tier.runs = listed.into();
+        // An abandoned span may have been committed since the request.
+        tier.is_listed = tier.covered_from(as_of.max(tier.log.start)) >= tier.log.end();
+    }
+
+    /// Forgets which runs the store has. No local record is offloaded before the next listing has shown its run.
+    pub fn forget_listing(&mut self) {
+        if let Some(tier) = &mut self.tier {
+            (tier.runs, tier.is_listed) = (VecDeque::new(), tier.log.spans.is_empty());
+        }
+    }
+
+    /// Returns the records that are ready for an upload, if this broker leads and there are any.
+    pub fn next_upload(&self) -> Option<Upload> {
+        let epoch = self.leader().ok()?.epoch();
+        let (tier, local_start) = (self.tier(), self.log.start_offset());
+        let from = tier.map_or(local_start, |tier| tier.position(local_start));
+        let continued = tier.filter(|tier| tier.span.is_some_and(|span| span.end == from));
+        let next_end = continued.and_then(|tier| tier.next_end);
+        let up_to = next_end.unwrap_or_else(|| self.compactable());
+        (from < up_to && self.log.suspect_from().is_none()).then(|| Upload {
+            epoch,
+            from,
+            up_to,
+            is_repeated: next_end.is_some(),
+            is_awaited: tier.is_some_and(|tier| tier.awaited > from),
+            truncations: self.log.truncations(),
+        })
+    }
+
+    /// Reserves the offsets of a run that was read for `upload`, and ends at `end`. Returns its span, or `None` if the upload is
+    /// outdated. `random` is used if the run begins a new span.
+    pub fn begin_upload(&mut self, upload: &Upload, end: Offset, random: u64) -> Option<SpanId> {
+        let now = self.next_upload()?;
+        let place = |it: &Upload| (it.epoch, it.from, it.truncations);
+        let fits =
+            if now.is_repeated { end == now.up_to } else { now.from < end && end <= now.up_to };
+        if place(&now) != place(upload) || !fits {
+            return None;
+        }
+        let tier = self.begin_tier()?;
+        if tier.span.is_some_and(|span| span.end != now.from) {
+            tier.abandon_span();
+        }
+        tier.next_end = Some(end);
+        let id = SpanId { epoch: now.epoch, number: random };
+        Some(tier.span.get_or_insert(Span { id, first: now.from, end: now.from }).id)
+    }
+
+    /// Notes that the store has a run that was [begun](Self::begin_upload).
+    pub fn finish_upload(&mut self, run: Run) {
+        let Some(tier) = self.tier_in(run.span.epoch) else { return };
+        let is_next = |span: &&mut Span| span.id == run.span && span.end == run.first;
+        if let Some(span) = tier.span.as_mut().filter(is_next) {
+            (span.end, tier.next_end) = (run.end, None);
+            tier.uploaded.push(run);
+        }
+    }
+
+    /// Returns the change that the metadata lacks. The leader proposes it until it [sees](Self::follow_remote) it there.
+    pub fn remote_update(&self) -> Option<RemoteUpdate> {
+        let (tier, log_start) = (self.tier()?, self.offsets().start);
+        let start = tier.wanted_start.max(log_start);
+        let last = tier.uploaded.last().filter(|run| run.end > start);
+        let span = tier.span.zip(last.map(|run| run.last_epoch));
+        (span.is_some() || start > log_start).then_some(RemoteUpdate { start, span })
+    }
+
+    /// Returns the runs before the local start, and then the segments, oldest first. It blocks like
+    /// [`Log::segment_ages`](storage::log::Log::segment_ages).
+    pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> {
+        let local_start = self.log.start_offset();
+        let has_history = self.offsets().start < local_start;
+        // The runs have the records that the oldest segments keep from before the local start.
+        let local = self.log.segment_ages().filter(move |it| !has_history || it.end > local_start);
+        // The size of the rest is an estimate, which must not make retention delete more.
+        let local = local.map(move |it| match has_history && it.live_bytes < it.bytes {
+            true => SegmentAge { bytes: 0, ..it },
+            false => it,
+        });
+        self.tier().into_iter().flat_map(move |tier| tier.history(local_start)).chain(local)
+    }
+
+    /// Returns the size of the whole log, in which each record counts at most once. With a history, this blocks likewise.
+    pub fn size_bytes(&self) -> u64 {
+        match self.offsets().start < self.log.start_offset() {
+            true => self.segment_ages().map(|it| it.bytes).sum(),
+            false => self.log.size_bytes(),
+        }
+    }
+
+    /// Returns the tier if the metadata has a remote log, or may get one. The log start then moves only through the metadata. Before
+    /// that, the store may never have answered, so that the controller would refuse a proposal.
+    pub(super) fn used_tier(&mut self) -> Option<&mut Tier> {
+        self.tier.as_deref_mut().filter(|tier| tier.reach() > Offset::ZERO)
+    }
+
+    /// Returns the tier, which it creates if needed, if this broker leads.
+    pub(super) fn begin_tier(&mut self) -> Option<&mut Tier> {
+        let epoch = self.leader().ok()?.epoch();
+        Some(self.tier.get_or_insert_with(|| Box::new(Tier::new(epoch, RemoteLog::default()))))
+    }
+
+    fn tier_in(&mut self, epoch: LeaderEpoch) -> Option<&mut Tier> {
+        self.tier.as_deref_mut().filter(|tier| tier.epoch == epoch)
+    }
+}
+
+#[cfg(test)]
+mod tests;

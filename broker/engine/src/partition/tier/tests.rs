@@ -1,0 +1,126 @@
+//! Tests of a leader that uploads.
+
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use storage::remote::{RemoteLog, Run};
+
+use crate::machine::Instant;
+use crate::partition::tests::{Woken, led, trim};
+use crate::partition::{Circumstances, Leadership, Offload, Partition, Policy, Reason, Tail};
+
+/// The size of a batch in [`led`].
+const BATCH_BYTES: u64 = 69;
+
+fn synced(records: i64) -> Partition<Woken> {
+    let mut partition = led(records);
+    if let Some(task) = partition.unflushed() {
+        drop(partition.flushed(task.run().expect("synced")));
+    }
+    partition
+}
+
+fn upload(partition: &mut Partition<Woken>, end: i64) -> Run {
+    let (next, end) = (partition.next_upload().expect("records are waiting"), Offset(end));
+    let span = partition.begin_upload(&next, end, next.from.get() as u64).expect("it is current");
+    let bytes = (end.get() - next.from.get()) as u64 * BATCH_BYTES;
+    let (last_epoch, youngest) = (LeaderEpoch(1), TimestampMs(0));
+    let run = Run { span, first: next.from, end, last_epoch, youngest, bytes };
+    partition.finish_upload(run);
+    run
+}
+
+fn commit(partition: &mut Partition<Woken>) -> RemoteLog {
+    let mut log = partition.tier().expect("it uploads").log().clone();
+    let update = log.admit(partition.remote_update().expect("it proposes a change"));
+    log.apply(&update);
+    let epoch = partition.leader().expect("it leads").epoch();
+    assert!(partition.follow_remote(epoch, &log));
+    log
+}
+
+fn tiered() -> Circumstances {
+    let policy = Policy { deletes: true, tail: Some(Tail::default()), ..Policy::default() };
+    Circumstances { policy, ..Circumstances::default() }
+}
+
+/// Returns the new local start.
+fn offload(partition: &mut Partition<Woken>, before: i64) -> i64 {
+    partition.offload(Offload::Before(Offset(before)), &tiered());
+    partition.offsets().local_start.get()
+}
+
+fn lead(partition: &mut Partition<Woken>, epoch: i32, remote: &RemoteLog) {
+    partition.continue_remote(remote, |_| Ok(())).expect("the disk works");
+    partition.become_leader(Leadership::alone(NodeId(1), LeaderEpoch(epoch)), Instant::default());
+    partition.take_over_remote(Some(remote));
+}
+
+#[test]
+fn a_leader_offloads_only_runs_that_are_committed_and_known() {
+    let mut partition = synced(10);
+    let runs = vec![upload(&mut partition, 4), upload(&mut partition, 8)];
+    assert_eq!(offload(&mut partition, 2), 0, "nothing is committed");
+    let remote = commit(&mut partition);
+    assert_eq!(offload(&mut partition, 2), 2);
+    assert_eq!(offload(&mut partition, 9), 2, "a part of a segment frees no space");
+    assert!(partition.next_upload().is_some_and(|next| next.is_awaited));
+
+    lead(&mut partition, 2, &remote);
+    assert_eq!(offload(&mut partition, 4), 2, "the runs are not listed");
+    partition.note_listing(LeaderEpoch(2), remote.end(), runs[1..].to_vec());
+    assert_eq!(offload(&mut partition, 8), 2, "a run is missing");
+    partition.note_listing(LeaderEpoch(2), remote.end(), runs);
+    assert_eq!(offload(&mut partition, 8), 8);
+    assert_eq!(partition.segment_boundaries(), Ok([0, 8, 10].map(Offset).to_vec()));
+}
+
+#[test]
+fn retention_counts_each_record_once_and_waits_for_the_listing() {
+    let mut partition = synced(8);
+    let runs = Vec::from_iter([2, 4, 8].map(|end| upload(&mut partition, end)));
+    let remote = commit(&mut partition);
+    // The only segment counts as empty once the local start lies within it.
+    for (before, counted) in [(0, 8), (2, 2), (3, 2), (4, 4), (8, 8)] {
+        offload(&mut partition, before);
+        assert_eq!(partition.size_bytes(), counted * BATCH_BYTES, "from {before}");
+    }
+    let mut broker = tiered();
+    broker.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
+    lead(&mut partition, 2, &remote);
+    assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(0)));
+    partition.note_listing(LeaderEpoch(2), remote.end(), runs);
+    assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(2)));
+}
+
+#[test]
+fn a_deletion_takes_effect_once_the_metadata_has_it() {
+    let mut partition = synced(10);
+    upload(&mut partition, 4);
+    let deletion = trim(&mut partition, 6).expect("allowed");
+    assert_eq!(partition.offsets().start, Offset(0));
+    assert_eq!(partition.tier().map(|tier| tier.reach()), Some(Offset(6)));
+    assert_eq!(partition.deletion_outcome(&deletion), None);
+    commit(&mut partition);
+    partition.start_written(Offset(6));
+    assert_eq!(partition.deletion_outcome(&deletion), Some(Ok(Offset(6))));
+    assert!(partition.tier().is_some_and(|tier| tier.uploaded.is_empty()));
+}
+
+/// Without a first backup, the feature is disabled, and the controller refuses all proposals.
+#[test]
+fn a_deletion_needs_no_proposal_before_the_first_upload() {
+    let mut partition = synced(10);
+    assert_eq!(offload(&mut partition, 5), 0);
+    trim(&mut partition, 3).expect("allowed");
+    assert_eq!((partition.offsets().start, partition.remote_update()), (Offset(3), None));
+}
+
+#[test]
+fn a_leader_that_has_missed_an_epoch_continues_the_remote_log() {
+    let mut other = synced(10);
+    upload(&mut other, 10);
+    let remote = commit(&mut other);
+    let mut partition = synced(4);
+    lead(&mut partition, 3, &remote);
+    let offsets = partition.offsets();
+    assert_eq!([offsets.start, offsets.local_start, offsets.end], [0, 10, 10].map(Offset));
+}

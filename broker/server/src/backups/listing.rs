@@ -1,0 +1,228 @@
+//! A listing of the backups in the bucket, and the rules that follow from it.
+//!
+//! ```text
+//! backups/<cluster id>/<round>_<chain>
+//! ```
+//!
+//! A backup is *own* if the metadata has its round, and otherwise *foreign*. The cluster id does not matter: a copy of the disks has the
+//! same one, and a claimed backup has another.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use engine::controller::ApiError;
+use engine::metadata::{Image, Remote};
+use platform::Object;
+use protocol::ids::TimestampMs;
+use uuid::Uuid;
+
+use super::store_failed;
+use crate::logs::remote::bucket::Bucket;
+
+const PREFIX: &str = "backups/";
+
+/// The most backups that are kept: those of four months. The metadata remembers more chains, so an own backup does not become foreign.
+const KEPT_MAX: usize = 3_000;
+
+/// The backups with their sizes, oldest first. Objects with other names are left out.
+#[derive(Debug)]
+pub(super) struct Listing(BTreeMap<BackupName, u64>);
+
+/// The name of a backup in the store.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct BackupName {
+    pub(super) round: u64,
+    pub(super) chain: Uuid,
+    pub(super) cluster_id: String,
+}
+
+impl Listing {
+    pub(super) async fn fetch(bucket: &Bucket) -> Result<Self, ApiError> {
+        Ok(Self::of(&bucket.list(PREFIX).await.map_err(store_failed)?))
+    }
+
+    fn of(objects: &[Object]) -> Self {
+        Self(
+            objects.iter().filter_map(|it| Some((BackupName::parse(&it.key)?, it.bytes))).collect(),
+        )
+    }
+
+    /// Returns each backup with its size.
+    pub(super) fn backups(&self) -> &BTreeMap<BackupName, u64> {
+        &self.0
+    }
+
+    pub(super) fn has_own(&self, remote: &Remote) -> bool {
+        self.0.keys().any(|name| name.is_own(remote))
+    }
+
+    pub(super) fn foreign(&self, remote: &Remote) -> Vec<&BackupName> {
+        self.0.keys().filter(|name| !name.is_own(remote)).collect()
+    }
+
+    /// Returns whether a backup is there, and none has a later round. After a later one, this cluster must show that it is alive:
+    /// a copy of its disks takes all earlier backups for its own.
+    pub(super) fn ends_with(&self, name: &BackupName) -> bool {
+        self.0.contains_key(name) && self.0.keys().all(|other| other.round <= name.round)
+    }
+
+    /// Returns whether a backup may be written. It declares the bucket to be the right one, so a cluster that has runs must already
+    /// have a backup there. That of a copy of its disks counts too: the copy may have expired the others, and must stop sweeping.
+    pub(super) fn allows_backup(&self, image: &Image) -> bool {
+        self.has_own(image.remote())
+            || self.0.keys().any(|name| image.cluster_id() == Some(&name.cluster_id))
+            || image.remote().logs().all(|(_, log)| log.spans.is_empty())
+    }
+
+    /// Returns whether the bucket is this cluster's, and no other cluster uses it.
+    pub(super) fn allows_sweep(&self, remote: &Remote) -> bool {
+        self.has_own(remote) && self.foreign(remote).is_empty()
+    }
+
+    /// Returns the own backups, except the newest, and the last of each chain that has ended within `keep`. `date` is `None` while the
+    /// clock cannot be trusted.
+    pub(super) fn expired(
+        &self,
+        remote: &Remote,
+        date: Option<TimestampMs>,
+        keep: Duration,
+    ) -> Vec<&BackupName> {
+        let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
+        let is_old = |chain| {
+            let times = date.zip(remote.round(chain));
+            times.is_some_and(|(date, last)| date.get().saturating_sub(last.time.get()) > keep_ms)
+        };
+        let (mut kept, mut expired) = (BTreeSet::new(), Vec::new());
+        for name in self.0.keys().rev().filter(|name| name.is_own(remote)) {
+            let is_wanted = kept.is_empty() || (kept.len() < KEPT_MAX && !is_old(name.chain));
+            if !(is_wanted && kept.insert(name.chain)) {
+                expired.push(name);
+            }
+        }
+        expired
+    }
+}
+
+impl BackupName {
+    pub(super) fn key(&self) -> String {
+        format!("{PREFIX}{}/{:020}_{}", self.cluster_id, self.round, self.chain.simple())
+    }
+
+    /// Returns `None` unless [`Self::key`] could have returned the key.
+    fn parse(key: &str) -> Option<Self> {
+        let (cluster_id, rest) = key.strip_prefix(PREFIX)?.rsplit_once('/')?;
+        let (round, chain) = rest.split_once('_')?;
+        let (round, chain) = (round.parse().ok()?, Uuid::try_parse(chain).ok()?);
+        Some(Self { round, chain, cluster_id: cluster_id.into() }).filter(|name| name.key() == key)
+    }
+
+    pub(super) fn is_own(&self, remote: &Remote) -> bool {
+        remote.has_begun(self.chain, self.round)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use engine::metadata::{BackupRecord, ClusterRecord, Record, RemoteLogRecord};
+    use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+    use storage::remote::{RemoteUpdate, Span, SpanId};
+
+    use super::*;
+
+    /// The chain and the round of each backup.
+    type Rounds<'a> = &'a [(u128, u64)];
+
+    fn name(chain: u128, round: u64) -> BackupName {
+        BackupName { round, chain: Uuid::from_u128(chain), cluster_id: "a_b".into() }
+    }
+
+    fn listing(rounds: Rounds<'_>) -> Listing {
+        let object =
+            |&(chain, round): &(u128, u64)| Object { key: name(chain, round).key(), bytes: 1 };
+        Listing::of(&Vec::from_iter(rounds.iter().map(object)))
+    }
+
+    /// Returns an image in which chain n has ended with round 10 n, after n seconds.
+    fn with_chains(count: u32) -> Image {
+        let record = |n: u32| BackupRecord {
+            chain: Uuid::from_u128(n.into()),
+            round: u64::from(n) * 10,
+            time: TimestampMs(i64::from(n) * 1_000),
+        };
+        Image::default().apply(&Vec::from_iter((1..=count).map(record).map(Record::from)))
+    }
+
+    #[test]
+    fn only_the_exact_key_of_a_backup_parses() {
+        let key = "backups/a_b/00000000000000000012_0000000000000000000000000000000f";
+        assert_eq!(BackupName::parse(key), Some(name(15, 12)));
+        for other in [format!("{key}.bak"), key.replace("/00", "/0"), key.replace("a_b/", "")] {
+            assert_eq!(BackupName::parse(&other), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn a_backup_needs_the_right_bucket_and_a_sweep_needs_it_alone() {
+        let fresh = with_chains(1);
+        let id = SpanId { epoch: LeaderEpoch(0), number: 1 };
+        let span = Some((Span { id, first: Offset(0), end: Offset(5) }, id.epoch));
+        let log = RemoteLogRecord {
+            topic_id: TopicId(Uuid::from_u128(7)),
+            partition: PartitionIndex(0),
+            update: Some(RemoteUpdate { start: Offset(0), span }),
+        };
+        let with_runs = fresh.apply(&[log.into()]);
+        let cases: [(Rounds<'_>, bool, bool); 6] = [
+            (&[], false, false),
+            (&[(1, 10)], true, true),
+            (&[(1, 11)], false, false),
+            (&[(2, 1)], false, false),
+            (&[(1, 9), (1, 11)], true, false),
+            (&[(1, 9), (2, 1)], true, false),
+        ];
+        for (rounds, backup, sweep) in cases {
+            let (listing, remote) = (listing(rounds), with_runs.remote());
+            assert_eq!(listing.allows_backup(&with_runs), backup, "{rounds:?}");
+            assert_eq!(listing.allows_sweep(remote), sweep, "{rounds:?}");
+            assert!(listing.allows_backup(&fresh), "{rounds:?}");
+            let original = with_runs.apply(&[ClusterRecord { cluster_id: "a_b".into() }.into()]);
+            assert_eq!(listing.allows_backup(&original), !rounds.is_empty(), "{rounds:?}");
+        }
+    }
+
+    #[test]
+    fn a_backup_is_not_the_last_if_it_is_missing_or_any_round_is_later() {
+        let cases: [Rounds<'_>; 4] =
+            [&[(1, 4), (1, 5)], &[(1, 5), (2, 5)], &[(1, 4)], &[(1, 5), (2, 6)]];
+        let is_last = cases.map(|rounds| listing(rounds).ends_with(&name(1, 5)));
+        assert_eq!(is_last, [true, true, false, false]);
+    }
+
+    #[test]
+    fn the_newest_backup_and_the_last_of_each_recent_chain_are_kept() {
+        let all: Rounds<'_> = &[(1, 9), (1, 10), (2, 19), (3, 29), (3, 30)];
+        let cases: [(Rounds<'_>, Option<i64>, &[u64]); 6] = [
+            (all, Some(6_000), &[29, 9]),
+            (all, Some(6_001), &[29, 10, 9]),
+            (all, Some(99_000), &[29, 19, 10, 9]),
+            (all, None, &[29, 9]),
+            (&[(1, 9)], Some(99_000), &[]),
+            (&[(1, 9), (1, 11), (4, 1), (4, 2)], Some(99_000), &[]),
+        ];
+        let image = with_chains(3);
+        for (rounds, date, expected) in cases {
+            let (listing, keep) = (listing(rounds), Duration::from_secs(5));
+            let expired = listing.expired(image.remote(), date.map(TimestampMs), keep);
+            let expired = Vec::from_iter(expired.iter().map(|name| name.round));
+            assert_eq!(expired, expected, "{rounds:?} at {date:?}");
+        }
+    }
+
+    #[test]
+    fn a_backup_expires_before_the_metadata_forgets_its_chain() {
+        let count = KEPT_MAX as u32 + 1;
+        let listing = listing(&Vec::from_iter((1..=count).map(|n| (u128::from(n), u64::from(n)))));
+        let image = with_chains(count);
+        assert_eq!(listing.expired(image.remote(), None, Duration::MAX), [&name(1, 1)]);
+    }
+}

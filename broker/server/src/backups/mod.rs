@@ -1,0 +1,85 @@
+//! Backups in the object store, and the sweep, which deletes the runs that nothing needs (docs/decisions/tiered-storage.md).
+//!
+//! | module | subject |
+//! |---|---|
+//! | `listing` | the backups in the bucket, and the rules that follow from them |
+//! | `watch` | the task of each broker, which checks that it has the right bucket |
+//! | `planner` | the further work of the live broker with the lowest id |
+//! | `round` | taking one backup |
+//! | `sweep` | finding and deleting garbage |
+//! | `admin` | the requests of operators |
+
+pub(crate) mod admin;
+mod listing;
+mod planner;
+mod round;
+mod sweep;
+mod watch;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use engine::controller::ApiError;
+use parking_lot::Mutex;
+use platform::{StoreError, Tasks};
+use protocol::ErrorCode;
+use protocol::ids::TimestampMs;
+
+use self::listing::BackupName;
+use crate::Broker;
+use crate::logs::remote::bucket::Bucket;
+use crate::telemetry::Page;
+use crate::telemetry::rows::{BACKUP_AGE, FOREIGN_BACKUPS, STORE_UNCONFIRMED};
+
+/// The number of small requests that one task sends to the store at once.
+const REQUESTS_MAX: usize = 16;
+
+/// A broker's knowledge of the backups.
+#[derive(Debug, Default)]
+pub(crate) struct Backups {
+    /// The last time at which the newest backup had all the metadata. Only the planner knows it.
+    current_at: Mutex<Option<TimestampMs>>,
+    /// The number of foreign backups in the last listing.
+    foreign: AtomicUsize,
+    /// The times of the backups that operators have listed. The lock lets one of their requests use the store at a time.
+    times: tokio::sync::Mutex<BTreeMap<BackupName, TimestampMs>>,
+}
+
+impl Broker {
+    /// Adds the metrics of backups to a page.
+    pub fn observe_backups(&self, page: &mut Page) {
+        let current_at = *self.backups.current_at.lock();
+        let age_ms = current_at.map_or(0, |at| self.date().get().saturating_sub(at.get()).max(0));
+        page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
+        page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
+        let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_own());
+        page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
+    }
+}
+
+/// Starts the task, if the broker has a store.
+pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
+    if let Some(bucket) = bucket_of(broker).cloned() {
+        tasks.restarted("the backups", broker, move |it| watch::run(it, Arc::clone(&bucket)));
+    }
+}
+
+/// Returns `None` without a store, and on a node that is only a controller.
+fn bucket_of(broker: &Broker) -> Option<&Arc<Bucket>> {
+    let remote = broker.partitions.remote.as_ref()?;
+    broker.config().node.process_roles.broker.then_some(&remote.bucket)
+}
+
+fn store_failed(error: StoreError) -> ApiError {
+    ApiError::new(ErrorCode::KafkaStorageError, error.message)
+}
+
+/// Runs work that grows with the metadata or the bucket, on a thread where it delays nothing else.
+async fn compute<T: Send + 'static>(
+    broker: &Broker,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, ApiError> {
+    let done = broker.platform.workers.run(work).await;
+    done.map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
+}

@@ -1,0 +1,125 @@
+//! The task that checks that this broker has the right bucket. On the planner, it also does the planner's work.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use engine::controller::ApiError;
+use tokio::time::timeout;
+use tracing::{debug, info, warn};
+
+use super::listing::Listing;
+use super::planner::Planner;
+use crate::Broker;
+use crate::logs::remote::bucket::Bucket;
+
+/// The longest time between two listings.
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// The delay while the bucket is unconfirmed or the planner fails. It grows by a quarter each time.
+const RETRY_MIN: Duration = Duration::from_millis(100);
+const RETRY_MAX: Duration = Duration::from_secs(10);
+
+struct Watch {
+    broker: Arc<Broker>,
+    bucket: Arc<Bucket>,
+    planner: Option<Planner>,
+    retry: Duration,
+    /// True if the log says that the bucket has no own backup.
+    has_warned: bool,
+    /// The number of listings in a row that had a foreign backup.
+    shared_listings: u64,
+}
+
+/// Runs until it is aborted, or the controller stops.
+pub(super) async fn run(broker: Arc<Broker>, bucket: Arc<Bucket>) {
+    let (mut images, me) = (broker.controller.subscribe(), broker.node_id);
+    let mut watch = Watch {
+        broker,
+        bucket,
+        planner: None,
+        retry: RETRY_MIN,
+        has_warned: false,
+        shared_listings: 0,
+    };
+    loop {
+        let is_planner = watch.broker.image().brokers().is_planner(me);
+        if !is_planner || watch.bucket.check_writable().is_err() {
+            watch.planner = None;
+        } else if watch.planner.is_none() {
+            watch.planner = Some(Planner::new(&watch.broker, &watch.bucket));
+        }
+        let pause = Box::pin(watch.step()).await;
+        let new_role = images.wait_for(|image| image.brokers().is_planner(me) != is_planner);
+        if matches!(timeout(pause, new_role).await, Ok(Err(_))) {
+            return;
+        }
+    }
+}
+
+impl Watch {
+    /// Lists the backups, and acts on them. Returns the time until the next step.
+    async fn step(&mut self) -> Duration {
+        let worked = self.work().await;
+        if let Err(error) = &worked {
+            debug!(error = %error.message, "the work on backups will be retried");
+        }
+        if self.bucket.is_own() && (worked.is_ok() || self.planner.is_none()) {
+            self.retry = RETRY_MIN;
+            return self.planner.as_ref().map_or(INTERVAL, |it| it.idle_for().min(INTERVAL));
+        }
+        self.retry = (self.retry * 5 / 4).min(RETRY_MAX);
+        self.retry
+    }
+
+    async fn work(&mut self) -> Result<(), ApiError> {
+        let listing = Listing::fetch(&self.bucket).await?;
+        let was_own = self.bucket.is_own();
+        self.note_own(&listing);
+        if was_own && !self.bucket.is_own() {
+            drop(self.broker.blocking(|broker| broker.partitions.forget_listings()).await);
+        }
+        self.note_foreign(&listing);
+        match &mut self.planner {
+            Some(planner) => planner.work(&listing).await,
+            None => Ok(()),
+        }
+    }
+
+    fn note_own(&mut self, listing: &Listing) {
+        let (image, was_own) = (self.broker.image(), self.bucket.is_own());
+        let is_own = listing.has_own(image.remote());
+        self.bucket.set_own(is_own);
+        if is_own {
+            if !was_own {
+                info!("the object store has a backup of this cluster");
+            }
+            self.has_warned = false;
+            return;
+        }
+        // The first backup takes a moment, and waits for a rolling upgrade.
+        let is_overdue = self.retry == RETRY_MAX && !image.remote().is_empty();
+        if !self.has_warned && (was_own || is_overdue || !listing.allows_backup(&image)) {
+            self.has_warned = true;
+            warn!(
+                "the object store has no backup of this cluster, so this broker uploads nothing. Check that all brokers have the same \
+                 remote.store.url, and that a folder is mounted and shared. If the bucket has been emptied or replaced for good, run \
+                 `sapwood cluster backups claim`"
+            );
+        }
+    }
+
+    fn note_foreign(&mut self, listing: &Listing) {
+        let foreign = listing.foreign(self.broker.image().remote());
+        self.broker.backups.foreign.store(foreign.len(), Ordering::Relaxed);
+        self.shared_listings = if foreign.is_empty() { 0 } else { self.shared_listings + 1 };
+        // A new backup looks foreign until this broker's metadata has its round.
+        if let Some(newest) = foreign.last().filter(|_| self.shared_listings == 2) {
+            warn!(
+                backup = %newest.key(),
+                "another cluster has used the object store, so no records are deleted there. Give each cluster its own remote.store.url, \
+                 and run `sapwood cluster backups claim` once the other one no longer needs this one"
+            );
+        }
+    }
+}

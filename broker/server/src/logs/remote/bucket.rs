@@ -1,0 +1,130 @@
+//! The bucket: this broker's only way to the object store.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::metadata::REMOTE_VERSION;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use platform::{Object, Store, StoreError, StoreErrorKind};
+use raft::RaftHost;
+use tokio::time::Instant;
+
+use crate::logs::Services;
+use crate::telemetry::{Counter, Metrics};
+
+/// The shortest time between two warnings about failed requests.
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
+
+/// A [`Store`] whose requests are counted, and whose failures are logged. Each call makes one attempt.
+#[derive(Debug)]
+pub(crate) struct Bucket {
+    store: Arc<dyn Store>,
+    controller: Arc<RaftHost>,
+    metrics: Arc<Metrics>,
+    is_read_only: bool,
+    is_own: AtomicBool,
+    warned_at: Mutex<Option<Instant>>,
+}
+
+impl Bucket {
+    pub(crate) fn new(store: Arc<dyn Store>, services: &Services) -> Self {
+        Self {
+            store,
+            controller: Arc::clone(&services.controller),
+            metrics: Arc::clone(&services.metrics),
+            is_read_only: services.settings.load().broker().remote.store_read_only,
+            is_own: AtomicBool::new(false),
+            warned_at: Mutex::new(None),
+        }
+    }
+
+    /// Returns whether a backup of this cluster was last seen there, so that listings can be trusted. Otherwise the URL may be wrong,
+    /// or the folder not mounted.
+    pub(crate) fn is_own(&self) -> bool {
+        self.is_own.load(Ordering::Relaxed)
+    }
+
+    /// Notes whether a listing has shown a backup of this cluster.
+    pub(crate) fn set_own(&self, is_own: bool) {
+        self.is_own.store(is_own, Ordering::Relaxed);
+    }
+
+    /// Returns whether this broker may upload runs.
+    pub(crate) fn takes_uploads(&self) -> bool {
+        self.is_own()
+            && !self.is_read_only
+            && self.controller.peek_image().features().level(REMOTE_VERSION) > 0
+    }
+
+    /// Fails if the store is read-only.
+    pub(crate) fn check_writable(&self) -> Result<(), StoreError> {
+        if self.is_read_only {
+            let message = "cannot change the store, because remote.store.read.only is true".into();
+            return Err(StoreError { kind: StoreErrorKind::Refused, message });
+        }
+        Ok(())
+    }
+
+    /// See [`Store::put`].
+    pub(crate) async fn put(&self, key: &str, parts: Vec<Bytes>) -> Result<(), StoreError> {
+        self.check_writable()?;
+        let totals = &self.metrics.totals;
+        let bytes: usize = parts.iter().map(Bytes::len).sum();
+        let request = self.store.put(key, parts);
+        self.send(request, &totals.remote_copy_requests, &totals.remote_copy_errors).await?;
+        totals.remote_copy_bytes.add(bytes as u64);
+        Ok(())
+    }
+
+    /// See [`Store::get`].
+    pub(crate) async fn get(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        let (totals, request) = (&self.metrics.totals, self.store.get(key, range));
+        let bytes =
+            self.send(request, &totals.remote_fetch_requests, &totals.remote_fetch_errors).await?;
+        totals.remote_fetch_bytes.add(bytes.len() as u64);
+        Ok(bytes)
+    }
+
+    /// See [`Store::list`].
+    pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<Object>, StoreError> {
+        let (totals, request) = (&self.metrics.totals, self.store.list(prefix));
+        self.send(request, &totals.remote_list_requests, &totals.remote_list_errors).await
+    }
+
+    /// See [`Store::delete`].
+    pub(crate) async fn delete(&self, key: &str) -> Result<(), StoreError> {
+        self.check_writable()?;
+        let (totals, request) = (&self.metrics.totals, self.store.delete(key));
+        self.send(request, &totals.remote_delete_requests, &totals.remote_delete_errors).await
+    }
+
+    async fn send<T>(
+        &self,
+        request: BoxFuture<'_, Result<T, StoreError>>,
+        requests: &Counter,
+        errors: &Counter,
+    ) -> Result<T, StoreError> {
+        requests.increment();
+        let began = Instant::now();
+        let result = request.await;
+        self.metrics.totals.remote_request_seconds.record(began.elapsed());
+        if let Err(error) = &result {
+            errors.increment();
+            self.warn(error);
+        }
+        result
+    }
+
+    fn warn(&self, error: &StoreError) {
+        let mut warned_at = self.warned_at.lock();
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            drop(warned_at);
+            tracing::warn!(%error, "a request to the object store failed");
+        }
+    }
+}

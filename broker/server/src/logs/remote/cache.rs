@@ -1,0 +1,186 @@
+//! The cache through which all readers get the records of runs. It is in memory, and allocated on use.
+//!
+//! A reader never waits for a request of its own. It asks for a piece of a run, the loader gets that from the store, and the reader
+//! looks again when it has [arrived](Arrival). So a load completes even if its reader has left, and all readers share it.
+//!
+//! Readers get copies, for which their accounts pay. A response that is never read thus keeps no piece alive.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `streams` | the size of a reader's pieces, and its read-ahead |
+//! | `lookup` | the pieces and indexes that a read needs |
+//! | `inventory` | the order of the loads, and the items that make room for them |
+//! | `loader` | the requests to the store |
+//! | `piece` | the batches of a piece |
+
+mod arrival;
+mod inventory;
+mod loader;
+mod lookup;
+mod piece;
+mod streams;
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use config::Settings;
+use engine::machine::Instant;
+use engine::partition::RemotePlan;
+use parking_lot::Mutex;
+use platform::{Clock, Tasks};
+use protocol::ErrorCode;
+use protocol::ids::{Offset, TimestampMs};
+use storage::remote::RunName;
+use tokio::sync::Notify;
+
+pub(crate) use self::arrival::Arrival;
+use self::inventory::{Claim, Inventory, Limits};
+use self::lookup::{Key, Lookup, Slot};
+use self::streams::Streams;
+use super::Remote;
+use super::bucket::Bucket;
+use crate::logs::reads::Chunk;
+use crate::logs::{Partitions, Services};
+use crate::scheduling::Tenant;
+use crate::telemetry::Metrics;
+
+/// The minimum time between two log lines about missing runs. Consumers retry without end.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The pieces of runs that readers need, within `remote.cache.bytes`.
+#[derive(Debug)]
+pub(crate) struct Cache {
+    state: Mutex<State>,
+    /// Wakes the loader.
+    changed: Notify,
+    next_warning: Mutex<Instant>,
+    bucket: Arc<Bucket>,
+    settings: Arc<ArcSwap<Settings>>,
+    metrics: Arc<Metrics>,
+    clock: Clock,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    inventory: Inventory<Key, Slot>,
+    streams: Streams,
+}
+
+/// The reason why a read has no result.
+#[derive(Debug)]
+pub(crate) enum NotRead {
+    /// The records are on their way from the store.
+    Pending(Arrival),
+    /// The read has failed. A failure of the store is always retriable.
+    Failed(ErrorCode),
+}
+
+impl From<ErrorCode> for NotRead {
+    fn from(code: ErrorCode) -> Self {
+        Self::Failed(code)
+    }
+}
+
+impl Cache {
+    pub(super) fn new(bucket: &Arc<Bucket>, services: &Services) -> Self {
+        Self {
+            state: Mutex::default(),
+            changed: Notify::new(),
+            next_warning: Mutex::default(),
+            bucket: Arc::clone(bucket),
+            settings: Arc::clone(&services.settings),
+            metrics: Arc::clone(&services.metrics),
+            clock: services.platform.clock,
+        }
+    }
+
+    /// Copies batches from `name`, the first run of the plan. The result is empty only if the first batch exceeds the limits.
+    pub(crate) fn read(
+        &self,
+        tenant: &Tenant,
+        name: &RunName,
+        plan: &RemotePlan,
+    ) -> Result<Chunk, NotRead> {
+        let (key, piece) = self.look_up(tenant, plan, |lookup| {
+            let found = lookup.piece(name, plan.from);
+            lookup.read_ahead(plan);
+            found
+        })?;
+        let chunk = piece.copy(plan);
+        if let Some(end) = chunk.end() {
+            let (mut state, now) = (self.state.lock(), self.clock.instant());
+            let is_last = end >= plan.limits.up_to;
+            if is_last {
+                state.streams.end(tenant, plan.partition, plan.from);
+            } else {
+                state.streams.advance(tenant, plan.partition, plan.from..end, chunk.bytes.len());
+            }
+            if is_last || end >= piece.end() {
+                state.inventory.claim(key, tenant, Claim::Passed, now);
+                self.changed.notify_one();
+            }
+        }
+        Ok(chunk)
+    }
+
+    /// Returns an offset of a run at or before its first record with at least this timestamp.
+    pub(crate) fn first_reaching(
+        &self,
+        tenant: &Tenant,
+        name: &RunName,
+        plan: &RemotePlan,
+        time: TimestampMs,
+    ) -> Result<Option<Offset>, NotRead> {
+        Ok(self.look_up(tenant, plan, |lookup| lookup.index(name))?.first_reaching(time))
+    }
+
+    /// Counts and logs an attempt to read records that the store should have.
+    pub(crate) fn note_missing(&self, place: &dyn Display, problem: &dyn Display) {
+        self.metrics.totals.remote_missing_runs.increment();
+        let (mut next_warning, now) = (self.next_warning.lock(), self.clock.instant());
+        if now >= *next_warning {
+            *next_warning = now.after(WARNING_INTERVAL);
+            tracing::error!(
+                %place, %problem,
+                "a run is missing or damaged in the object store, and consumers wait for it. Check the bucket's permissions and \
+                 lifecycle rules; `sapwood topic trim` gives the records up"
+            );
+        }
+    }
+
+    fn look_up<T>(
+        &self,
+        tenant: &Tenant,
+        plan: &RemotePlan,
+        find: impl FnOnce(&mut Lookup<'_>) -> Result<T, NotRead>,
+    ) -> Result<T, NotRead> {
+        let (mut state, now) = (self.state.lock(), self.clock.instant());
+        let pace = state.streams.visit(tenant, plan.partition, plan.from, now);
+        let window = pace.window(self.limits(&state).share, plan.limits.max_bytes);
+        let found = find(&mut Lookup { inventory: &mut state.inventory, tenant, window, now });
+        if state.inventory.has_queued() {
+            self.changed.notify_one();
+        }
+        match found {
+            Ok(_) => self.metrics.totals.remote_cache_hits.increment(),
+            Err(_) => self.metrics.totals.remote_cache_misses.increment(),
+        }
+        found
+    }
+
+    /// Divides the cache among the tenants that read. An eighth stays for the next one, who should not have to wait for room.
+    fn limits(&self, state: &State) -> Limits {
+        let capacity = self.settings.load().broker().remote.cache_bytes;
+        Limits { capacity, share: (capacity - capacity / 8) / state.streams.tenants().max(1) }
+    }
+}
+
+/// Starts the loader.
+pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
+    let remote = Arc::clone(remote);
+    tasks.restarted("the reads from the store", partitions, move |partitions| {
+        loader::run(partitions, Arc::clone(&remote))
+    });
+}

@@ -1,0 +1,430 @@
+//! The inventory of the cache: decides which load starts next, and which items make room for it. It does no I/O.
+//!
+//! - An item counts from the start of its load. All fit into the capacity, unless a single one is larger.
+//! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
+//! - A tenant loads only within its share, in which the items that it has passed do not count.
+//! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is slow, but makes progress.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use engine::machine::Instant;
+
+use crate::scheduling::Tenant;
+
+/// The time for which a claim protects an item, or keeps its load in the queue.
+const HOLD: Duration = Duration::from_secs(5);
+/// The time after which an unused item is freed.
+const IDLE_MAX: Duration = Duration::from_secs(60);
+/// The maximum number of loads in progress.
+const LOADS_MAX: usize = 128;
+/// The maximum number of a tenant's loads that wait. Read-ahead gets half of them.
+const QUEUED_MAX: usize = 512;
+
+/// The items of the cache, with a value for each.
+#[derive(Debug)]
+pub(super) struct Inventory<K, V> {
+    items: BTreeMap<K, Item<V>>,
+    holders: BTreeMap<Tenant, Holder<K>>,
+    /// The memory of the items that are loading or ready.
+    used: usize,
+    queued: usize,
+    loading: usize,
+    /// Numbers the requests and the turns.
+    steps: u64,
+}
+
+/// The interest of readers in an item. Items with a lesser one are evicted first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Claim {
+    /// Its last reader has gone beyond it.
+    Passed,
+    /// A reader will probably need it.
+    Ahead,
+    /// A reader is within it.
+    Read,
+    /// A reader waits for it.
+    Awaited,
+}
+
+/// The memory of the cache, and that of one tenant.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    pub(super) capacity: usize,
+    pub(super) share: usize,
+}
+
+#[derive(Debug)]
+struct Item<V> {
+    value: V,
+    owner: Tenant,
+    bytes: usize,
+    stage: Stage,
+    claim: Claim,
+    claimed_at: Instant,
+    /// Its place in the queue.
+    number: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Queued,
+    Loading,
+    Ready,
+}
+
+/// The items of a tenant.
+#[derive(Debug)]
+struct Holder<K> {
+    items: usize,
+    queued: BTreeSet<(Reverse<Claim>, u64, K)>,
+    /// The ready items for each claim, oldest first.
+    ready: [BTreeSet<(Instant, K)>; 4],
+    /// The memory that counts against its share.
+    held: usize,
+    /// The step at which its last load has started.
+    turn: u64,
+}
+
+/// The outcome of making room for a load.
+enum Room {
+    Made,
+    /// The load must wait, and others may pass it.
+    Refused,
+    /// The load gets the next free memory.
+    Reserved,
+}
+
+impl<K, V> Default for Inventory<K, V> {
+    fn default() -> Self {
+        let (items, holders) = (BTreeMap::new(), BTreeMap::new());
+        Self { items, holders, used: 0, queued: 0, loading: 0, steps: 0 }
+    }
+}
+
+impl<K: Copy + Ord, V> Inventory<K, V> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
+    pub(super) fn has_queued(&self) -> bool {
+        self.queued > 0
+    }
+
+    pub(super) fn used_bytes(&self) -> usize {
+        self.used
+    }
+
+    pub(super) fn get(&self, key: K) -> Option<&V> {
+        self.items.get(&key).map(|item| &item.value)
+    }
+
+    pub(super) fn range(
+        &self,
+        keys: RangeInclusive<K>,
+    ) -> impl DoubleEndedIterator<Item = (K, &V)> {
+        self.items.range(keys).map(|(key, item)| (*key, &item.value))
+    }
+
+    /// Queues the load of an item that takes this many bytes, unless it exists or the tenant's queue is full.
+    pub(super) fn request(
+        &mut self,
+        (key, value, bytes): (K, V, usize),
+        tenant: &Tenant,
+        claim: Claim,
+        now: Instant,
+    ) {
+        let limit = if claim == Claim::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
+        if self.queued_by(tenant) < limit && !self.items.contains_key(&key) {
+            self.steps += 1;
+            let (owner, stage, number) = (tenant.clone(), Stage::Queued, self.steps);
+            self.link(key, Item { value, owner, bytes, stage, claim, claimed_at: now, number });
+        }
+    }
+
+    /// Notes a tenant's interest in an item.
+    pub(super) fn claim(&mut self, key: K, tenant: &Tenant, claim: Claim, now: Instant) {
+        let Some(item) = self.items.get(&key) else { return };
+        // Read-ahead must not prolong the protection of an item that nobody collects.
+        if claim == Claim::Ahead && item.claim == Claim::Awaited {
+            return;
+        }
+        // A reader must not wait in the long queue of another tenant.
+        let takes_over = match item.stage {
+            Stage::Queued => self.queued_by(tenant) + 1 < self.queued_by(&item.owner),
+            Stage::Loading | Stage::Ready => item.claim == Claim::Passed,
+        };
+        self.change(key, |item| {
+            item.claimed_at = now;
+            item.claim = match (claim, item.stage) {
+                (Claim::Ahead, _) => item.claim.max(claim),
+                (_, Stage::Ready) => claim,
+                (_, Stage::Queued | Stage::Loading) => Claim::Awaited,
+            };
+            if takes_over {
+                item.owner = tenant.clone();
+            }
+        });
+    }
+
+    /// Starts the next load, if there is room for it. Returns its key and its bytes.
+    pub(super) fn start_next(&mut self, limits: Limits, now: Instant) -> Option<(K, usize)> {
+        if self.queued == 0 || self.loading >= LOADS_MAX {
+            return None;
+        }
+        let first_of = |holder: &Holder<K>| Some((holder.turn, holder.queued.first()?.2));
+        for (_, key) in BTreeSet::from_iter(self.holders.values().filter_map(first_of)) {
+            let Item { owner, bytes, claim, .. } = &self.items[&key];
+            let (owner, bytes, is_awaited) = (owner.clone(), *bytes, *claim == Claim::Awaited);
+            match self.make_room((&owner, bytes, is_awaited), limits, now) {
+                Room::Made => {}
+                Room::Refused => continue,
+                Room::Reserved => return None,
+            }
+            self.change(key, |item| item.stage = Stage::Loading);
+            self.steps += 1;
+            self.holders.get_mut(&owner)?.turn = self.steps;
+            return Some((key, bytes));
+        }
+        None
+    }
+
+    /// Ends a load, whose item takes this many bytes from now on.
+    pub(super) fn finish(&mut self, key: K, bytes: usize, now: Instant, fill: impl FnOnce(&mut V)) {
+        self.change(key, |item| {
+            (item.stage, item.bytes, item.claimed_at) = (Stage::Ready, bytes, now);
+            fill(&mut item.value);
+        });
+    }
+
+    /// Removes the idle items, the queued ones that nobody wants any more, and the ready ones with an outdated value.
+    pub(super) fn expire(&mut self, now: Instant, is_outdated: impl Fn(&V) -> bool) {
+        let has_expired = |item: &Item<V>| match item.stage {
+            Stage::Queued => now.since(item.claimed_at) >= HOLD,
+            Stage::Loading => false,
+            Stage::Ready => now.since(item.claimed_at) >= IDLE_MAX || is_outdated(&item.value),
+        };
+        let expired = self.items.iter().filter(|(_, item)| has_expired(item));
+        for key in Vec::from_iter(expired.map(|(key, _)| *key)) {
+            self.unlink(key);
+        }
+        self.holders.retain(|_, holder| holder.items > 0);
+    }
+
+    fn make_room(
+        &mut self,
+        (tenant, bytes, is_awaited): (&Tenant, usize, bool),
+        Limits { capacity, share }: Limits,
+        now: Instant,
+    ) -> Room {
+        while let Some(own) = self.holders.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
+            let victim = own.stale(now).or_else(|| own.least_needed().filter(|_| is_awaited));
+            let Some((_, key)) = victim else { return Room::Refused };
+            self.unlink(key);
+        }
+        while exceeds(self.used, bytes, capacity) {
+            let all = || self.holders.values();
+            let of_largest = || {
+                let yielding = all().filter(|it| is_awaited || it.held > share);
+                let offers = yielding.filter_map(|it| Some((it.held, it.least_needed()?)));
+                offers.max().map(|(_, victim)| victim)
+            };
+            let passed = all().filter_map(|it| it.oldest(Claim::Passed)).min();
+            let stale = || all().filter_map(|it| it.stale(now)).min();
+            let Some((_, key)) = passed.or_else(stale).or_else(of_largest) else {
+                return if is_awaited { Room::Reserved } else { Room::Refused };
+            };
+            self.unlink(key);
+        }
+        Room::Made
+    }
+
+    fn queued_by(&self, tenant: &Tenant) -> usize {
+        self.holders.get(tenant).map_or(0, |holder| holder.queued.len())
+    }
+
+    fn change(&mut self, key: K, change: impl FnOnce(&mut Item<V>)) {
+        if let Some(mut item) = self.unlink(key) {
+            change(&mut item);
+            self.link(key, item);
+        }
+    }
+
+    fn link(&mut self, key: K, item: Item<V>) {
+        let holder = self.holders.entry(item.owner.clone()).or_insert_with(Holder::new);
+        holder.items += 1;
+        holder.held += item.held_bytes();
+        self.used += item.used_bytes();
+        match item.stage {
+            Stage::Queued => {
+                holder.queued.insert((Reverse(item.claim), item.number, key));
+                self.queued += 1;
+            }
+            Stage::Loading => self.loading += 1,
+            Stage::Ready => {
+                holder.ready[item.claim as usize].insert((item.claimed_at, key));
+            }
+        }
+        self.items.insert(key, item);
+    }
+
+    fn unlink(&mut self, key: K) -> Option<Item<V>> {
+        let item = self.items.remove(&key)?;
+        let holder = self.holders.get_mut(&item.owner).expect("each item has a holder");
+        holder.items -= 1;
+        holder.held -= item.held_bytes();
+        self.used -= item.used_bytes();
+        match item.stage {
+            Stage::Queued => {
+                holder.queued.remove(&(Reverse(item.claim), item.number, key));
+                self.queued -= 1;
+            }
+            Stage::Loading => self.loading -= 1,
+            Stage::Ready => {
+                holder.ready[item.claim as usize].remove(&(item.claimed_at, key));
+            }
+        }
+        Some(item)
+    }
+}
+
+/// Returns whether more bytes would exceed a limit. A single item never does, or a large batch could not be read at all.
+fn exceeds(bytes: usize, more: usize, limit: usize) -> bool {
+    bytes > 0 && bytes + more > limit
+}
+
+impl<V> Item<V> {
+    fn used_bytes(&self) -> usize {
+        if self.stage == Stage::Queued { 0 } else { self.bytes }
+    }
+
+    fn held_bytes(&self) -> usize {
+        if self.claim == Claim::Passed { 0 } else { self.used_bytes() }
+    }
+}
+
+impl<K: Copy + Ord> Holder<K> {
+    fn new() -> Self {
+        Self { items: 0, queued: BTreeSet::new(), ready: Default::default(), held: 0, turn: 0 }
+    }
+
+    fn oldest(&self, claim: Claim) -> Option<(Instant, K)> {
+        self.ready[claim as usize].first().copied()
+    }
+
+    /// Returns the oldest item whose claim has lapsed.
+    fn stale(&self, now: Instant) -> Option<(Instant, K)> {
+        let claims = [Claim::Ahead, Claim::Read, Claim::Awaited].into_iter();
+        claims.filter_map(|claim| self.oldest(claim)).min().filter(|(at, _)| now.since(*at) >= HOLD)
+    }
+
+    /// Returns an item that no reader waits for.
+    fn least_needed(&self) -> Option<(Instant, K)> {
+        self.oldest(Claim::Ahead).or_else(|| self.oldest(Claim::Read))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: Instant = Instant(Duration::ZERO);
+
+    /// An inventory with room for four items of ten bytes.
+    #[derive(Default)]
+    struct Small(Inventory<u32, ()>);
+
+    fn tenant(user: &str) -> Tenant {
+        Tenant::Principal(user.into())
+    }
+
+    impl Small {
+        fn request(&mut self, user: &str, claim: Claim, keys: impl IntoIterator<Item = u32>) {
+            for key in keys {
+                self.0.request((key, (), 10), &tenant(user), claim, START);
+            }
+        }
+
+        fn claim(&mut self, user: &str, claim: Claim, key: u32) {
+            self.0.claim(key, &tenant(user), claim, START);
+        }
+
+        /// Starts all loads that fit, then finishes them, and returns their keys.
+        fn load(&mut self, share: usize, now: Instant) -> Vec<u32> {
+            let next = || Some(self.0.start_next(Limits { capacity: 40, share }, now)?.0);
+            let started = Vec::from_iter(std::iter::from_fn(next));
+            assert!(self.0.used_bytes() <= 40);
+            for key in &started {
+                self.0.finish(*key, 10, now, |()| {});
+            }
+            started
+        }
+    }
+
+    #[test]
+    fn an_item_is_loaded_once_and_stays_until_its_reader_has_come() {
+        let mut cache = Small::default();
+        cache.request("ada", Claim::Awaited, [0, 0, 1, 2, 3, 4, 5]);
+        assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
+        assert!(cache.load(40, START).is_empty());
+        cache.claim("ada", Claim::Read, 2);
+        assert_eq!(cache.load(40, START), [4]);
+        assert_eq!(cache.load(40, Instant(HOLD)), [5]);
+    }
+
+    #[test]
+    fn passed_items_go_first_and_read_ahead_evicts_no_others() {
+        let mut cache = Small::default();
+        cache.request("ada", Claim::Ahead, 0..6);
+        assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
+        assert!(cache.load(40, START).is_empty());
+        cache.claim("ada", Claim::Passed, 1);
+        cache.request("ada", Claim::Awaited, [9]);
+        assert_eq!(cache.load(40, START), [9]);
+        assert_eq!(Vec::from_iter(cache.0.range(0..=3).map(|(key, ())| key)), [0, 2, 3]);
+    }
+
+    #[test]
+    fn tenants_take_turns_within_their_shares() {
+        let mut cache = Small::default();
+        cache.request("eve", Claim::Awaited, 0..100);
+        cache.request("ada", Claim::Awaited, [100]);
+        cache.claim("ada", Claim::Awaited, 99);
+        assert_eq!(cache.load(20, START), [0, 99, 1, 100]);
+        cache.claim("ada", Claim::Read, 99);
+        assert!(cache.load(20, START).is_empty(), "eve has her share");
+    }
+
+    #[test]
+    fn a_tenant_beyond_its_share_gives_way() {
+        let mut cache = Small::default();
+        cache.request("eve", Claim::Ahead, 0..4);
+        cache.load(40, START);
+        cache.request("ada", Claim::Ahead, 10..14);
+        assert_eq!(cache.load(20, START), [10, 11]);
+    }
+
+    #[test]
+    fn an_item_that_exceeds_the_capacity_is_loaded_alone() {
+        let mut cache = Small::default();
+        cache.request("ada", Claim::Ahead, 0..2);
+        cache.load(20, START);
+        cache.0.request((9, (), 100), &tenant("bob"), Claim::Awaited, START);
+        assert_eq!(cache.0.start_next(Limits { capacity: 40, share: 20 }, START), Some((9, 100)));
+        assert_eq!(cache.0.used_bytes(), 100);
+    }
+
+    #[test]
+    fn the_queue_is_bounded_and_nothing_outlasts_its_readers() {
+        let mut cache = Small::default();
+        cache.request("eve", Claim::Awaited, 0..10_000);
+        assert_eq!(cache.0.queued, QUEUED_MAX);
+        cache.load(40, START);
+        cache.0.expire(Instant(HOLD), |()| false);
+        assert_eq!((cache.0.has_queued(), cache.0.used_bytes()), (false, 40));
+        cache.0.expire(Instant(IDLE_MAX), |()| false);
+        assert!(cache.0.is_empty() && cache.0.holders.is_empty());
+    }
+}

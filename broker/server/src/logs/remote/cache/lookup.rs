@@ -1,0 +1,339 @@
+//! A lookup: finds the items of the cache that a read needs, and asks for those that are absent.
+//!
+//! A piece of a large run can be located only with the run's index. Once it is loaded, it needs that no more. Pieces have different
+//! sizes, but never overlap.
+
+use std::sync::Arc;
+
+use engine::machine::Instant;
+use engine::partition::RemotePlan;
+use futures::channel::oneshot::Sender;
+use protocol::ErrorCode;
+use protocol::ids::Offset;
+use storage::remote::{RunIndex, RunName, SpanId};
+
+use super::inventory::{Claim, Inventory};
+use super::loader::Load;
+use super::piece::{Extent, Piece};
+use super::streams::Window;
+use super::{Arrival, NotRead};
+use crate::logs::hosted;
+use crate::scheduling::Tenant;
+
+/// One attempt of a reader, under the lock of the cache.
+pub(super) struct Lookup<'a> {
+    pub(super) inventory: &'a mut Inventory<Key, Slot>,
+    pub(super) tenant: &'a Tenant,
+    pub(super) window: Window,
+    pub(super) now: Instant,
+}
+
+/// Identifies the index of a run, or one of its pieces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    run: (hosted::Key, SpanId, Offset),
+    /// The first offset of a piece.
+    piece: Option<Offset>,
+}
+
+/// An item of the cache.
+#[derive(Debug)]
+pub(super) struct Slot {
+    /// `None` for an index.
+    extent: Option<Extent>,
+    pub(super) content: Content,
+}
+
+#[derive(Debug)]
+pub(super) enum Content {
+    /// Replacing this wakes the readers.
+    Pending {
+        load: Box<Load>,
+        arrival: Arrival,
+        _sender: Sender<()>,
+    },
+    Index(Arc<RunIndex>),
+    Piece(Arc<Piece>),
+    /// The load has failed at this time. Readers get an error for a moment, so that they do not flood the store.
+    Failed(Instant),
+}
+
+impl Key {
+    fn new(name: &RunName, piece: Option<Offset>) -> Self {
+        Self { run: (name.partition, name.run.span, name.run.first), piece }
+    }
+}
+
+impl Lookup<'_> {
+    /// Returns the piece with the first batch that ends after `from`.
+    pub(super) fn piece(
+        &mut self,
+        name: &RunName,
+        from: Offset,
+    ) -> Result<(Key, Arc<Piece>), NotRead> {
+        let mut at = from;
+        loop {
+            let key = self.locate(name, at, Claim::Awaited);
+            let Some(Slot { extent: Some(extent), content: Content::Piece(piece) }) =
+                self.inventory.get(key)
+            else {
+                return Err(self.wait_for(key));
+            };
+            // The offset may lie in a gap after the last batch. The last piece of a run has no such gap.
+            let piece = Arc::clone(piece);
+            at = extent.offsets.end;
+            self.claim(key, Claim::Read);
+            if piece.end() > from {
+                return Ok((key, piece));
+            }
+        }
+    }
+
+    /// Returns the index of a run.
+    pub(super) fn index(&mut self, name: &RunName) -> Result<Arc<RunIndex>, NotRead> {
+        self.take_index(name, Claim::Awaited).ok_or_else(|| self.wait_for(Key::new(name, None)))
+    }
+
+    /// Asks for the pieces after the one that a plan reads, as far as the window allows.
+    pub(super) fn read_ahead(&mut self, plan: &RemotePlan) {
+        let Window { piece_bytes, ahead_bytes } = self.window;
+        let (mut pieces, mut bytes) = (0, 0);
+        'runs: for name in plan.names() {
+            let mut at = plan.from.max(name.run.first);
+            while at < name.run.end.min(plan.limits.up_to) {
+                let fits = bytes + piece_bytes.min(name.run.bytes) <= ahead_bytes;
+                if pieces > RemotePlan::AHEAD_MAX || (pieces > 0 && !fits) {
+                    break 'runs;
+                }
+                let key = self.locate(&name, at, Claim::Ahead);
+                self.claim(key, Claim::Ahead);
+                let Some(Slot { extent: Some(extent), .. }) = self.inventory.get(key) else {
+                    break 'runs;
+                };
+                bytes += if pieces > 0 { extent.bytes() } else { 0 };
+                pieces += 1;
+                at = extent.offsets.end;
+            }
+        }
+        // Indexes are loaded further ahead, or each run would hold up the pieces for the time of a request.
+        let mut distance = piece_bytes;
+        for name in plan.names().skip(1) {
+            if distance > 2 * ahead_bytes.min(RemotePlan::AHEAD_MAX as u64 * piece_bytes) {
+                break;
+            }
+            if name.run.bytes > piece_bytes && !self.has_whole(&name) {
+                self.take_index(&name, Claim::Ahead);
+            }
+            distance += name.run.bytes;
+        }
+    }
+
+    /// Returns the key of the piece with an offset, or of the index if that is needed first. Asks for the item if it is absent.
+    fn locate(&mut self, name: &RunName, at: Offset, claim: Claim) -> Key {
+        let [index_key, here, last] =
+            [None, Some(at), Some(name.run.end)].map(|it| Key::new(name, it));
+        let before = self.inventory.range(index_key..=here).next_back();
+        let before = before.map(|(key, slot)| (key, slot.extent.as_ref().map(|it| it.offsets.end)));
+        let after = self.inventory.range(here..=last).next();
+        let limit = after.and_then(|(_, slot)| Some(slot.extent.as_ref()?.positions.start));
+        match before {
+            Some((key, Some(end))) if at < end => return key,
+            None if limit.is_none() && name.run.bytes <= self.window.piece_bytes => {
+                return self.request(Load::Whole(*name), claim);
+            }
+            _ => {}
+        }
+        let Some(index) = self.take_index(name, claim) else { return index_key };
+        let mut positions = index.range(at, self.window.piece_bytes);
+        positions.end = positions.end.min(limit.unwrap_or(u64::MAX));
+        let extent = Extent::between(&name.run, &index, positions);
+        self.request(Load::Piece(*name, index, extent), claim)
+    }
+
+    fn has_whole(&self, name: &RunName) -> bool {
+        let first = self.inventory.get(Key::new(name, Some(name.run.first)));
+        first.is_some_and(|slot| slot.extent == Some(Extent::whole(&name.run)))
+    }
+
+    /// Returns the index of a run if it is loaded, and otherwise asks for it.
+    fn take_index(&mut self, name: &RunName, claim: Claim) -> Option<Arc<RunIndex>> {
+        let key = Key::new(name, None);
+        match self.inventory.get(key).map(|slot| &slot.content) {
+            Some(Content::Index(index)) => {
+                let index = Arc::clone(index);
+                self.claim(key, Claim::Read);
+                return Some(index);
+            }
+            Some(_) => self.claim(key, Claim::Ahead),
+            None => {
+                self.request(Load::Index(*name), claim);
+            }
+        }
+        None
+    }
+
+    /// Returns the outcome for a reader that needs an item which is not ready.
+    fn wait_for(&mut self, key: Key) -> NotRead {
+        let arrival = match self.inventory.get(key).map(|slot| &slot.content) {
+            Some(Content::Failed(_)) => return NotRead::Failed(ErrorCode::KafkaStorageError),
+            Some(Content::Pending { arrival, .. }) => arrival.clone(),
+            // The tenant's queue is full.
+            _ => Arrival::default(),
+        };
+        self.claim(key, Claim::Awaited);
+        NotRead::Pending(arrival)
+    }
+
+    fn request(&mut self, load: Load, claim: Claim) -> Key {
+        let (extent, bytes) = (load.extent(), load.expected_bytes());
+        let key = Key::new(load.name(), extent.as_ref().map(|it| it.offsets.start));
+        let (_sender, arrival) = Arrival::announce();
+        let content = Content::Pending { load: Box::new(load), arrival, _sender };
+        self.inventory.request(
+            (key, Slot { extent, content }, bytes),
+            self.tenant,
+            claim,
+            self.now,
+        );
+        key
+    }
+
+    fn claim(&mut self, key: Key, claim: Claim) {
+        self.inventory.claim(key, self.tenant, claim, self.now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
+    use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId};
+    use storage::log::ReadLimits;
+    use storage::remote::Run;
+
+    use super::super::inventory::Limits;
+    use super::*;
+
+    /// One run with batches of 10 KB, and the cache of its reader.
+    struct Reader {
+        name: RunName,
+        object: Bytes,
+        inventory: Inventory<Key, Slot>,
+        requests: usize,
+    }
+
+    impl Reader {
+        fn new(offsets: &[i64]) -> Self {
+            let batch = |offset: &i64| {
+                let mut batch = BatchBuilder::new(BatchOptions::default());
+                batch.append(TimestampMs(0), None, Some(&[7; 10_000][..]), &[]);
+                batch.build(Offset(*offset)).expect("it has a record")
+            };
+            let batches: Vec<RecordBatch> = offsets.iter().map(batch).collect();
+            let mut object = Vec::from_iter(batches.iter().flat_map(|it| it.bytes().to_vec()));
+            let run = Run {
+                span: SpanId { epoch: LeaderEpoch(0), number: 0 },
+                first: Offset::ZERO,
+                end: Offset(offsets[offsets.len() - 1] + 1),
+                last_epoch: LeaderEpoch(0),
+                youngest: TimestampMs(0),
+                bytes: object.len() as u64,
+            };
+            let name = RunName { partition: (TopicId::ZERO, PartitionIndex(0)), run };
+            object.extend_from_slice(&RunIndex::build(&name, &batches, Vec::new()).encode());
+            Self { name, object: object.into(), inventory: Inventory::default(), requests: 0 }
+        }
+
+        /// Returns the base offsets of a read, after the loads that it needs.
+        fn read(&mut self, from: i64, up_to: i64, window: Window) -> Result<Vec<i64>, ErrorCode> {
+            let plan = RemotePlan {
+                partition: self.name.partition,
+                runs: vec![self.name.run],
+                is_listed: true,
+                from: Offset(from),
+                limits: ReadLimits { max_bytes: 35_000, up_to: Offset(up_to), at_least_one: true },
+                wants_aborted: false,
+            };
+            let (tenant, now) = (&Tenant::Principal("ada".into()), Instant::default());
+            loop {
+                let mut lookup = Lookup { inventory: &mut self.inventory, tenant, window, now };
+                let found = lookup.piece(&self.name, plan.from);
+                lookup.read_ahead(&plan);
+                self.load();
+                match found {
+                    Ok((_, piece)) => {
+                        let batches = piece.copy(&plan).batches;
+                        return Ok(batches
+                            .iter()
+                            .map(|it| it.header().base_offset.get())
+                            .collect());
+                    }
+                    Err(NotRead::Failed(code)) => return Err(code),
+                    Err(NotRead::Pending(_)) => {}
+                }
+            }
+        }
+
+        fn load(&mut self) {
+            let (limits, now) = (Limits { capacity: 1 << 30, share: 1 << 30 }, Instant::default());
+            while let Some((key, bytes)) = self.inventory.start_next(limits, now) {
+                let Some(Slot { content: Content::Pending { load, .. }, .. }) =
+                    self.inventory.get(key)
+                else {
+                    panic!("only a pending item is loaded");
+                };
+                let range = load.range();
+                let end = self.object.len().min(range.end as usize);
+                let decoded = load.decode(self.object.slice(range.start as usize..end));
+                let content = decoded.map_or(Content::Failed(now), |(content, _)| content);
+                self.inventory.finish(key, bytes, now, |slot| slot.content = content);
+                self.requests += 1;
+            }
+        }
+    }
+
+    const SMALL: Window = Window { piece_bytes: 64 << 10, ahead_bytes: 0 };
+    const LARGE: Window = Window { piece_bytes: 8 << 20, ahead_bytes: 0 };
+
+    #[test]
+    fn a_reader_gets_each_batch_once_across_gaps_and_pieces_of_any_size() {
+        let offsets = Vec::from_iter((0..100).map(|it| 3 * it + 2));
+        let mut reader = Reader::new(&offsets);
+        assert_eq!(reader.read(150, 300, SMALL).expect("it is intact")[0], 152);
+        let (mut read, mut from) = (Vec::new(), 0);
+        while from < 300 {
+            let window = if from < 60 { SMALL } else { LARGE };
+            read.extend(reader.read(from, 300, window).expect("it is intact"));
+            from = read[read.len() - 1] + 1;
+        }
+        assert_eq!(read, offsets);
+    }
+
+    #[test]
+    fn a_small_run_takes_one_request_and_a_read_stops_at_the_local_start() {
+        let mut reader = Reader::new(&[0, 1, 2, 3, 4, 5, 9]);
+        assert_eq!(reader.read(1, 10, LARGE), Ok(vec![1, 2, 3]));
+        assert_eq!(reader.read(1, 3, LARGE), Ok(vec![1, 2]));
+        assert_eq!(reader.read(6, 8, LARGE), Ok(vec![9]), "the reader must get past the gap");
+        assert_eq!(reader.requests, 1);
+    }
+
+    #[test]
+    fn read_ahead_ends_after_eight_pieces() {
+        let mut reader = Reader::new(&Vec::from_iter(0..300));
+        reader.read(0, 300, Window { ahead_bytes: 1 << 30, ..SMALL }).expect("it is intact");
+        assert_eq!(reader.requests, 10, "the index, the piece and eight more");
+    }
+
+    #[test]
+    fn a_damaged_or_short_object_gives_a_retriable_error() {
+        let damages: [fn(&mut Vec<u8>); 2] = [|it| it[5_000] ^= 1, |it| it.truncate(15_000)];
+        for damage in damages {
+            let mut reader = Reader::new(&[0, 1, 2]);
+            let mut object = reader.object.to_vec();
+            damage(&mut object);
+            reader.object = object.into();
+            assert_eq!(reader.read(0, 3, LARGE), Err(ErrorCode::KafkaStorageError));
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! A piece: consecutive batches of a run, which one request has loaded.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use engine::partition::RemotePlan;
+use protocol::batch::batches;
+use protocol::ids::Offset;
+use storage::log::ReadLimits;
+use storage::remote::{Run, RunIndex, verified_batches};
+use storage::segment::txn_index::AbortedTransaction;
+
+use crate::logs::reads::Chunk;
+
+/// The distance between the batches at which a read can begin its search.
+const MARK_BYTES: usize = 16 << 10;
+
+/// Batches whose checksums are correct.
+#[derive(Debug)]
+pub(super) struct Piece {
+    bytes: Bytes,
+    /// The base offsets and positions of some batches after the first.
+    marks: Vec<(Offset, usize)>,
+    end: Offset,
+    aborted: Vec<AbortedTransaction>,
+}
+
+/// The place of a piece in its run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Extent {
+    /// The offsets for which the index leads to this piece.
+    pub(super) offsets: Range<Offset>,
+    pub(super) positions: Range<u64>,
+}
+
+impl Piece {
+    /// Checks the bytes that the store has returned for an extent. An error describes the damage.
+    pub(super) fn verify(
+        bytes: Bytes,
+        (run, index): (&Run, &RunIndex),
+        extent: &Extent,
+    ) -> Result<Self, String> {
+        if bytes.len() as u64 != extent.bytes() {
+            return Err("the object is shorter than its name says".into());
+        }
+        let all = verified_batches(bytes.clone()).map_err(|error| error.to_string())?;
+        // No checksum covers the base offsets.
+        let Range { start, end: limit } = extent.offsets;
+        let begins_within = all.first().is_some_and(|it| it.header().next_offset() > start);
+        let end = all.last().map_or(start, |it| it.header().next_offset());
+        if !begins_within || end > limit || (limit == run.end && end < limit) {
+            return Err(format!("the batches do not have the offsets from {start} to {limit}"));
+        }
+        let (mut marks, mut position, mut marked) = (Vec::new(), 0, 0);
+        for batch in &all {
+            if position - marked >= MARK_BYTES {
+                marks.push((batch.header().base_offset, position));
+                marked = position;
+            }
+            position += batch.size_in_bytes();
+        }
+        Ok(Self { bytes, marks, end, aborted: index.aborted(start..end) })
+    }
+
+    /// Returns the offset after its last batch.
+    pub(super) fn end(&self) -> Offset {
+        self.end
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.bytes.len() + size_of_val(&*self.marks) + size_of_val(&*self.aborted)
+    }
+
+    /// Copies the batches that a plan asks for. The first one lies beyond the local start if a gap in the offsets reaches that far:
+    /// the reader could not advance otherwise.
+    pub(super) fn copy(&self, plan: &RemotePlan) -> Chunk {
+        let ReadLimits { max_bytes, up_to, at_least_one } = plan.limits;
+        let marks = &self.marks[..self.marks.partition_point(|(base, _)| *base <= plan.from)];
+        let (mut start, mut length) = (marks.last().map_or(0, |(_, position)| *position), 0);
+        for batch in batches(self.bytes.slice(start..)).map_while(Result::ok) {
+            let (header, size) = (batch.header(), batch.size_in_bytes());
+            let is_taken = match length {
+                0 => at_least_one || size <= max_bytes,
+                _ => header.base_offset < up_to && length + size <= max_bytes,
+            };
+            if header.next_offset() <= plan.from {
+                start += size;
+            } else if is_taken {
+                length += size;
+            } else {
+                break;
+            }
+        }
+        let bytes = Bytes::copy_from_slice(&self.bytes[start..start + length]);
+        let batches = batches(bytes.clone()).map_while(Result::ok).collect();
+        let mut chunk = Chunk { bytes, batches, aborted: Vec::new() };
+        if let Some(end) = chunk.end().filter(|_| plan.wants_aborted) {
+            let overlapping = self
+                .aborted
+                .iter()
+                .filter(|it| it.first_offset < end && it.marker_offset >= plan.from);
+            chunk.aborted = overlapping.copied().collect();
+        }
+        chunk
+    }
+}
+
+impl Extent {
+    /// Returns the extent of all batches of a run.
+    pub(super) fn whole(run: &Run) -> Self {
+        Self { offsets: run.first..run.end, positions: 0..run.bytes }
+    }
+
+    /// Returns the extent between two positions that the index knows.
+    pub(super) fn between(run: &Run, index: &RunIndex, positions: Range<u64>) -> Self {
+        let first_offset_at = |position: u64| {
+            let (mut low, mut high) = (run.first, run.end);
+            while low < high {
+                let middle = Offset(low.get().midpoint(high.get() - 1));
+                if index.range(middle, 1).start < position {
+                    low = middle.next();
+                } else {
+                    high = middle;
+                }
+            }
+            low
+        };
+        Self {
+            offsets: first_offset_at(positions.start)..first_offset_at(positions.end),
+            positions,
+        }
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.positions.end - self.positions.start
+    }
+}

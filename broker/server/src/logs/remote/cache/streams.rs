@@ -1,0 +1,184 @@
+//! Streams: the places at which tenants read the history of partitions.
+//!
+//! A stream earns larger pieces and read-ahead with the bytes that it takes in sequence, so a reader that jumps around causes
+//! little more traffic than it receives. The streams of a tenant divide its share of the cache, so that they do not evict each other.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use engine::machine::Instant;
+use protocol::ids::Offset;
+
+use crate::logs::hosted::Key;
+use crate::scheduling::Tenant;
+
+/// The bounds for the size of a piece.
+const PIECE_BYTES_MIN: usize = 64 << 10;
+const PIECE_BYTES_MAX: usize = 8 << 20;
+/// The bounds for the first piece of a stream. Within them, it is as large as the read.
+const FIRST_BYTES_MIN: usize = 256 << 10;
+const FIRST_BYTES_MAX: usize = 1 << 20;
+/// The maximum number of streams of a tenant. Further readers get no read-ahead.
+const STREAMS_MAX: usize = 2_048;
+/// The idle time after which a stream ends, if it has read in sequence, and otherwise.
+const SEQUENTIAL_IDLE_MAX: Duration = Duration::from_secs(60);
+const IDLE_MAX: Duration = Duration::from_secs(5);
+
+/// The streams of all tenants.
+#[derive(Debug, Default)]
+pub(super) struct Streams(BTreeMap<Tenant, ByPlace>);
+
+/// The streams of a tenant, by their partitions and the ends of their last reads.
+type ByPlace = BTreeMap<(Key, Offset), Stream>;
+
+#[derive(Clone, Copy, Debug)]
+struct Stream {
+    /// The start of its last read. The next one may repeat a part of it, as those of share groups do.
+    from: Offset,
+    /// The bytes that it has taken in sequence.
+    earned: usize,
+    is_sequential: bool,
+    used_at: Instant,
+}
+
+/// The standing of a stream.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pace {
+    earned: usize,
+    /// The number of streams of its tenant.
+    streams: usize,
+}
+
+/// The amounts that a stream may load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Window {
+    pub(super) piece_bytes: u64,
+    /// The bytes after its current piece.
+    pub(super) ahead_bytes: u64,
+}
+
+impl Streams {
+    /// Returns the number of tenants that read.
+    pub(super) fn tenants(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Notes an attempt to read, which continues a stream or begins one.
+    pub(super) fn visit(&mut self, tenant: &Tenant, of: Key, from: Offset, now: Instant) -> Pace {
+        let streams = self.0.entry(tenant.clone()).or_default();
+        let new = Stream { from, earned: 0, is_sequential: false, used_at: now };
+        let (next, stream) = take(streams, of, from).unwrap_or((from, new));
+        if streams.len() < STREAMS_MAX {
+            streams.insert((of, next), Stream { used_at: now, ..stream });
+        }
+        Pace { earned: stream.earned, streams: streams.len() }
+    }
+
+    /// Notes that a stream has got these offsets. Only new ones earn anything.
+    pub(super) fn advance(&mut self, tenant: &Tenant, of: Key, read: Range<Offset>, bytes: usize) {
+        let Some(streams) = self.0.get_mut(tenant) else { return };
+        let Some((next, mut stream)) = take(streams, of, read.start) else { return };
+        if read.end > next {
+            let new = (read.end.get() - next.get()) as f64;
+            let new_bytes = bytes as f64 * new / (read.end.get() - read.start.get()) as f64;
+            stream.is_sequential = stream.earned > 0;
+            stream.earned = stream.earned.saturating_add(new_bytes as usize);
+        }
+        streams.insert((of, next.max(read.end)), Stream { from: read.start, ..stream });
+    }
+
+    /// Ends a stream whose read at `from` has reached the local start.
+    pub(super) fn end(&mut self, tenant: &Tenant, of: Key, from: Offset) {
+        if let Some(streams) = self.0.get_mut(tenant) {
+            take(streams, of, from);
+        }
+    }
+
+    /// Ends the idle streams.
+    pub(super) fn expire(&mut self, now: Instant) {
+        self.0.retain(|_, streams| {
+            streams.retain(|_, stream| {
+                let limit = if stream.is_sequential { SEQUENTIAL_IDLE_MAX } else { IDLE_MAX };
+                now.since(stream.used_at) < limit
+            });
+            !streams.is_empty()
+        });
+    }
+}
+
+/// Removes the stream that a read at `from` continues. Returns it after the end of its last read.
+fn take(streams: &mut ByPlace, of: Key, from: Offset) -> Option<(Offset, Stream)> {
+    let (&(partition, next), stream) = streams.range((of, from)..).next()?;
+    if partition != of || stream.from > from {
+        return None;
+    }
+    Some((next, streams.remove(&(of, next))?))
+}
+
+impl Pace {
+    /// Returns the window for a read of `wanted` bytes, by a tenant that may hold `share` bytes.
+    pub(super) fn window(self, share: usize, wanted: usize) -> Window {
+        // A quarter is left for indexes, and for pieces that end with a large batch.
+        let room = (share - share / 4) / self.streams;
+        let first = wanted.clamp(FIRST_BYTES_MIN, FIRST_BYTES_MAX);
+        let piece = self.earned.saturating_mul(2).max(first).min(room / 3);
+        let piece = piece.clamp(PIECE_BYTES_MIN, PIECE_BYTES_MAX);
+        let ahead = self.earned.saturating_mul(4).min(room.saturating_sub(piece));
+        Window { piece_bytes: piece as u64, ahead_bytes: ahead as u64 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{PartitionIndex, TopicId};
+
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+    const SHARE: usize = 224 * MIB;
+
+    /// Reads ten offsets with a mebibyte, and returns the window of that read.
+    fn read(streams: &mut Streams, user: &str, partition: i32, from: i64) -> Window {
+        let (tenant, of) =
+            (Tenant::Principal(user.into()), (TopicId::ZERO, PartitionIndex(partition)));
+        let pace = streams.visit(&tenant, of, Offset(from), Instant::default());
+        streams.advance(&tenant, of, Offset(from)..Offset(from + 10), MIB);
+        pace.window(SHARE, MIB)
+    }
+
+    #[test]
+    fn sequential_readers_of_one_partition_each_earn_eight_full_pieces() {
+        let mut streams = Streams::default();
+        let mut step =
+            |at: i64| [0, 9_000].map(|from| read(&mut streams, "ada", 0, from + 10 * at));
+        assert_eq!(step(0), [Window { piece_bytes: 1 << 20, ahead_bytes: 0 }; 2]);
+        for at in 1..16 {
+            step(at);
+        }
+        assert_eq!(step(16), [Window { piece_bytes: 8 << 20, ahead_bytes: 64 << 20 }; 2]);
+    }
+
+    #[test]
+    fn jumps_and_repeated_reads_earn_nothing() {
+        let mut streams = Streams::default();
+        for at in 0..100 {
+            assert_eq!(read(&mut streams, "eve", 0, 100 * at).ahead_bytes, 0);
+            assert!(read(&mut streams, "ada", 0, 0).ahead_bytes <= 4 << 20);
+        }
+        streams.expire(Instant(IDLE_MAX));
+        assert_eq!(streams.tenants(), 0);
+    }
+
+    #[test]
+    fn the_windows_of_many_partitions_fit_into_the_share_and_still_read_ahead() {
+        let mut streams = Streams::default();
+        let mut round =
+            |from| Vec::from_iter((0..200).map(|it| read(&mut streams, "ada", it, from)));
+        round(0);
+        let windows = round(10);
+        assert!(windows.iter().all(|it| it.ahead_bytes >= 2 * it.piece_bytes));
+        let total: u64 = windows.iter().map(|it| it.piece_bytes + it.ahead_bytes).sum();
+        assert!(total <= SHARE as u64);
+    }
+}

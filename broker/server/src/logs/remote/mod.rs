@@ -1,0 +1,49 @@
+//! The part of the logs that is in an object store (docs/decisions/tiered-storage.md).
+//!
+//! No produce, election or heartbeat waits for anything here.
+
+pub(crate) mod bucket;
+
+pub(crate) mod cache;
+
+pub(super) mod proposals;
+mod takeover;
+pub(super) mod upload;
+
+use std::sync::Arc;
+
+use engine::machine::Instant;
+use platform::Tasks;
+
+use self::bucket::Bucket;
+use self::cache::Cache;
+use self::upload::Uploads;
+use super::{Partitions, Services};
+
+/// The state of a broker that has a store.
+#[derive(Debug)]
+pub(crate) struct Remote {
+    pub(crate) bucket: Arc<Bucket>,
+    pub(crate) cache: Cache,
+    pub(crate) uploads: Uploads,
+    opened: Instant,
+}
+
+impl Remote {
+    /// Returns `None` without a store.
+    pub(super) fn new(services: &Services) -> Option<Arc<Self>> {
+        let bucket = Arc::new(Bucket::new(services.platform.store.clone()?, services));
+        let cache = Cache::new(&bucket, services);
+        let opened = services.platform.clock.instant();
+        Some(Arc::new(Self { bucket, cache, uploads: Uploads::default(), opened }))
+    }
+}
+
+/// Starts the tasks, if the broker has a store.
+pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
+    if let Some(remote) = &partitions.remote {
+        upload::start(partitions, remote, tasks);
+
+        cache::start(partitions, remote, tasks);
+    }
+}

@@ -1,0 +1,161 @@
+//! Proposals: a leader asks the controller to count its new runs and log starts, and follows the outcome in its image.
+//!
+//! This never waits for the store, and writes to no log dir. A broker without a store needs it too, or the start of a log that another
+//! broker has uploaded could never move.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::TopicConfig;
+use engine::controller::{RemoteProposal, UpdateRemoteLogs};
+use engine::metadata::Image;
+use parking_lot::Mutex;
+use protocol::ids::LeaderEpoch;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until, timeout_at};
+use tracing::warn;
+
+use crate::logs::Partitions;
+use crate::logs::hosted::{HostedPartition, Key, Partition};
+
+/// The pause between two rounds.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The pause between two rounds while a client waits.
+const SHORT_PAUSE: Duration = Duration::from_millis(50);
+
+/// The maximum number of partitions in one request.
+const PROPOSALS_MAX: usize = 1_000;
+
+/// The timeout of a request to the controller.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The partitions that may have something to propose.
+#[derive(Debug, Default)]
+pub(in crate::logs) struct Proposals {
+    /// No other lock is taken under this one.
+    waiting: Mutex<BTreeSet<Key>>,
+    added: Notify,
+    hurried: Notify,
+}
+
+impl Proposals {
+    /// Adds a locked partition to the next round, if it has something to propose.
+    pub(in crate::logs) fn note(
+        &self,
+        hosted: &HostedPartition,
+        partition: &Partition,
+        config: &TopicConfig,
+    ) {
+        if proposal(hosted.key(), partition, config).is_some() {
+            self.want(hosted.key());
+        }
+    }
+
+    /// Adds a partition to the next round.
+    pub(in crate::logs) fn want(&self, key: Key) {
+        self.waiting.lock().insert(key);
+        self.added.notify_one();
+    }
+
+    /// Begins the next round early, because a client waits for it.
+    pub(in crate::logs) fn hurry(&self) {
+        self.hurried.notify_one();
+    }
+
+    fn is_empty(&self) -> bool {
+        self.waiting.lock().is_empty()
+    }
+}
+
+/// Returns the epoch in which this broker leads a locked partition, if the image shows the same one.
+pub(in crate::logs) fn current_epoch(
+    image: &Image,
+    hosted: &HostedPartition,
+    partition: &Partition,
+) -> Option<LeaderEpoch> {
+    let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
+    Some(partition.leader().ok()?.epoch()).filter(|epoch| *epoch == known.leader_epoch)
+}
+
+/// Returns the change that a leader wants in the metadata.
+fn proposal(key: Key, partition: &Partition, config: &TopicConfig) -> Option<RemoteProposal> {
+    partition.tier()?;
+    let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
+    let stays_out = !config.remote_backup_enable || config.cleanup_policy.compact;
+    let gives_up =
+        stays_out && !config.remote_storage_enable && offsets.start == offsets.local_start;
+    let update = if gives_up { None } else { Some(partition.remote_update()?) };
+    Some(RemoteProposal { partition: key, leader_epoch, update })
+}
+
+/// Runs until it is aborted.
+pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
+    let (queue, mut is_failing) = (&partitions.proposals, false);
+    loop {
+        while queue.is_empty() {
+            queue.added.notified().await;
+        }
+        let began = Instant::now();
+        let proposals = partitions.blocking(|it| it.collect_proposals()).await.unwrap_or_default();
+        if proposals.is_empty() && queue.is_empty() {
+            continue;
+        }
+        let submitted = submit(&partitions, &proposals).await;
+        if let Some(why) = submitted.as_ref().err().filter(|_| !is_failing) {
+            warn!(%why, "cannot commit uploaded runs and log starts; trying again every second");
+        }
+        is_failing = submitted.is_err();
+        partitions.round(|it| drop(it.collect_proposals())).await;
+        sleep_until(began + SHORT_PAUSE).await;
+        _ = timeout_at(began + PAUSE, queue.hurried.notified()).await;
+    }
+}
+
+async fn submit(partitions: &Partitions, proposals: &[RemoteProposal]) -> Result<(), String> {
+    for chunk in proposals.chunks(PROPOSALS_MAX) {
+        let request = UpdateRemoteLogs { proposals: chunk.to_vec() };
+        let reply = partitions.services.controller.submit_within(request, REQUEST_TIMEOUT).await;
+        reply.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
+    }
+    Ok(())
+}
+
+impl Partitions {
+    /// Proposes the new runs and the new log start of a locked leader, if it has any.
+    pub(crate) fn propose_update(&self, hosted: &HostedPartition, partition: &Partition) {
+        if partition.remote_update().is_some() {
+            self.proposals.want(hosted.key());
+        }
+    }
+
+    /// Lets the waiting partitions follow the image, and returns their remaining proposals. Those partitions keep waiting. Blocks.
+    fn collect_proposals(&self) -> Vec<RemoteProposal> {
+        let waiting = std::mem::take(&mut *self.proposals.waiting.lock());
+        waiting.into_iter().filter_map(|key| self.collect_proposal(key)).collect()
+    }
+
+    fn collect_proposal(&self, key: Key) -> Option<RemoteProposal> {
+        let (hosted, config) = self.hosted_with_config(key)?;
+        let Ok(mut partition) = hosted.lock_briefly() else {
+            if !hosted.is_poisoned() {
+                self.proposals.want(key);
+            }
+            return None;
+        };
+        // Taken under the lock, so that it is no older than the leadership. In another epoch, the reconciler will take over.
+        let image = self.image();
+        let epoch = current_epoch(&image, &hosted, &partition)?;
+        let is_awaited = partition.tier()?.is_awaited();
+        if image.remote().log(key).is_some_and(|log| partition.follow_remote(epoch, log)) {
+            if partition.has_unwritten_start() {
+                self.dirs[hosted.log_dir()].want_checkpoints();
+            }
+            if is_awaited {
+                self.want_retention();
+            }
+        }
+        proposal(key, &partition, &config).inspect(|_| self.proposals.want(key))
+    }
+}

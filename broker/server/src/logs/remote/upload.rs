@@ -1,0 +1,149 @@
+//! Uploads: a leader copies its records to the store, one run at a time.
+//!
+//! ```text
+//! the agenda ─► is a run due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
+//!            └► are the runs of earlier leaders unknown? ─► queue ─► LIST
+//! ```
+//!
+//! The queues only say whom to look at. Each step decides anew from the partition's own state.
+
+mod backoff;
+mod listings;
+mod progress;
+mod queue;
+mod transfer;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::TopicConfig;
+use platform::Tasks;
+use protocol::ids::{TimestampMs, TopicName};
+
+use self::backoff::Backoff;
+use self::listings::Listings;
+pub(in crate::logs) use self::progress::UploadProgress;
+use self::progress::Verdict;
+use self::queue::Queue;
+use super::Remote;
+use crate::logs::Partitions;
+use crate::logs::agenda::{Chore, Visit};
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::{HostedPartition, Partition};
+use crate::scheduling::throttle::Throttle;
+
+/// The interval at which the partitions that have changed are examined, and at which a task that waits for the bucket checks it.
+const TICK: Duration = Duration::from_secs(1);
+
+/// The time that a new process has to find its backups in the store.
+const START_WAIT: Duration = Duration::from_secs(60);
+
+/// The uploads and the listings of a broker.
+#[derive(Debug, Default)]
+pub(crate) struct Uploads {
+    /// The partitions in which a run is due.
+    due: Queue,
+    backoff: Backoff,
+    throttle: Throttle,
+    listings: Listings,
+}
+
+/// The state of the tasks.
+#[derive(Clone, Debug)]
+struct Uploader {
+    partitions: Arc<Partitions>,
+    remote: Arc<Remote>,
+}
+
+impl Uploads {
+    /// Lists the runs of a partition again, because a reader has not found one. Does nothing if a reader has just asked for that.
+    pub(crate) fn want_listing(&self, hosted: &Arc<HostedPartition>) {
+        if hosted.upload.may_list_again() {
+            self.listings.want(hosted.key());
+        }
+    }
+
+    /// Returns whether the last listing of runs has failed.
+    pub(crate) fn has_failed_listing(&self) -> bool {
+        self.listings.is_failing()
+    }
+}
+
+/// Starts the tasks. Each log dir has its own visits, so that a hung disk does not delay the others.
+pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
+    let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
+    for log_dir in partitions.dirs.ids() {
+        tasks.restarted("the choice of uploads", &uploader, move |it| it.visit_regularly(log_dir));
+    }
+    tasks.restarted("the uploads", &uploader, transfer::run);
+    tasks.restarted("the listings of runs", &uploader, listings::run);
+}
+
+/// Returns whether the new records of a topic go to the store.
+fn is_uploaded(name: &TopicName, config: &TopicConfig) -> bool {
+    config.remote_backup_enable
+        && !config.remote_log_copy_disable
+        && !config.cleanup_policy.compact
+        && !name.is_internal()
+}
+
+impl Partitions {
+    /// Returns whether a leader can expect to offload its records soon. A start or a short failure of the store does not end that hope.
+    pub(in crate::logs) fn expects_offloads(
+        &self,
+        (hosted, partition): (&HostedPartition, &Partition),
+        config: &TopicConfig,
+    ) -> bool {
+        let Some(remote) = &self.remote else { return false };
+        let is_starting = self.services.platform.clock.instant().since(remote.opened) < START_WAIT;
+        let backoff = match listings::is_needed(partition, config) {
+            true => &remote.uploads.listings.backoff,
+            false => &remote.uploads.backoff,
+        };
+        let works = (is_starting || remote.bucket.takes_uploads()) && !backoff.has_failed_long();
+        works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
+    }
+}
+
+impl Uploader {
+    /// Runs until it is aborted.
+    async fn visit_regularly(self, log_dir: LogDirId) {
+        loop {
+            self.partitions.ticks.wait(TICK).await;
+            let visits = self.partitions.visits(Chore::Upload, log_dir);
+            if !visits.is_empty() {
+                let uploader = self.clone();
+                let round = move |_: &Partitions| visits.iter().for_each(|it| uploader.visit(it));
+                self.partitions.round(round).await;
+            }
+        }
+    }
+
+    /// Queues a partition for each step that it needs. Blocks.
+    fn visit(&self, visit: &Visit) {
+        let (hosted, config) = (&visit.hosted, &*visit.config);
+        let (partitions, uploads) = (&self.partitions, &self.remote.uploads);
+        let Ok(partition) = hosted.lock_briefly() else { return };
+        let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
+        if !is_wanted && partition.tier().is_none() {
+            hosted.upload.forget();
+            visit.dismiss();
+            return;
+        }
+        partitions.proposals.note(hosted, &partition, config);
+        if listings::is_needed(&partition, config) {
+            uploads.listings.want(hosted.key());
+        }
+        drop(partition);
+        let wait = match partitions.examine_upload(hosted, config) {
+            Verdict::Nothing => None,
+            Verdict::Wait(wait) => Some(wait),
+            Verdict::Due { .. } => {
+                uploads.due.push(hosted.key());
+                None
+            }
+        };
+        let after = |wait: Duration| partitions.agenda_date().get() + wait.as_millis() as i64;
+        visit.end(wait.map(after).map(TimestampMs));
+    }
+}

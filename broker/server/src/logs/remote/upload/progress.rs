@@ -1,0 +1,176 @@
+//! The progress of a partition's uploads: gathers the facts for the engine's [rule](PendingRecords) of when a run is due.
+
+use std::io;
+use std::time::Duration;
+
+use config::TopicConfig;
+use engine::partition::{PendingRecords, Upload};
+use parking_lot::Mutex;
+use protocol::ids::{LeaderEpoch, Offset};
+use tokio::time::Instant;
+
+use super::is_uploaded;
+use crate::logs::Partitions;
+use crate::logs::hosted::HostedPartition;
+
+/// The pause after records could not be read. The scrubber may repair them meanwhile.
+const READ_PAUSE: Duration = Duration::from_secs(5);
+
+/// The pause between two small runs that a deletion waits for, unless retention is checked more often. Without it, a stream of records
+/// with old timestamps would cause a PUT after each commit.
+const AWAITED_PAUSE: Duration = Duration::from_secs(30);
+
+/// The pause between two listings that readers ask for.
+const LISTING_PAUSE: Duration = Duration::from_secs(10);
+
+/// The facts that a leader remembers between two examinations. It is empty on other replicas. No other lock is taken under its own.
+#[derive(Debug, Default)]
+pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<Notes>>>);
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Notes {
+    sighting: Option<Sighting>,
+    /// The first pending offset in a leader epoch, and its position in its segment.
+    position: Option<((LeaderEpoch, Offset), u64)>,
+    /// The size of the records that the store lacks.
+    lag_bytes: u64,
+    /// The last failure to read records.
+    failed_at: Option<Instant>,
+    /// The last small run that a deletion has waited for.
+    hurried_at: Option<Instant>,
+    /// The last request of a reader for a listing.
+    listed_at: Option<Instant>,
+}
+
+/// The moment at which the oldest pending record was first seen.
+#[derive(Clone, Copy, Debug)]
+struct Sighting {
+    epoch: LeaderEpoch,
+    /// The end of the records that were pending then.
+    up_to: Offset,
+    at: Instant,
+    /// The age that they already had.
+    age: Duration,
+}
+
+/// The result of an examination.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Verdict {
+    /// No run is due before the partition changes.
+    Nothing,
+    /// No run is due for this long, unless the partition changes.
+    Wait(Duration),
+    /// A run is due. All records of the upload together have these bytes.
+    Due { upload: Upload, bytes: u64 },
+}
+
+impl UploadProgress {
+    pub(super) fn forget(&self) {
+        *self.0.lock() = None;
+    }
+
+    pub(super) fn note_failed_read(&self) {
+        self.with(|notes| notes.failed_at = Some(Instant::now()));
+    }
+
+    pub(super) fn note_hurried_run(&self) {
+        self.with(|notes| notes.hurried_at = Some(Instant::now()));
+    }
+
+    /// Returns whether a reader may cause a listing now. If so, the next one must wait.
+    pub(super) fn may_list_again(&self) -> bool {
+        self.with(|notes| {
+            let may = rest_of(LISTING_PAUSE, notes.listed_at).is_zero();
+            if may {
+                notes.listed_at = Some(Instant::now());
+            }
+            may
+        })
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&mut Notes) -> T) -> T {
+        let mut notes = self.0.lock();
+        work(notes.get_or_insert_default().as_mut())
+    }
+}
+
+/// Returns the remainder of a pause, if one has begun.
+fn rest_of(pause: Duration, began: Option<Instant>) -> Duration {
+    began.map_or(Duration::ZERO, |began| pause.saturating_sub(began.elapsed()))
+}
+
+impl HostedPartition {
+    /// Returns the size of the records that wait for their upload, if this broker leads the partition.
+    pub fn upload_lag_bytes(&self) -> u64 {
+        self.upload.0.lock().as_ref().map_or(0, |notes| notes.lag_bytes)
+    }
+}
+
+impl Partitions {
+    /// Decides whether a run is due. Blocks, but reads files only for new pending records and for a run that may be due.
+    pub(super) fn examine_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> Verdict {
+        let pause = rest_of(READ_PAUSE, hosted.upload.with(|notes| notes.failed_at));
+        if !pause.is_zero() {
+            return Verdict::Wait(pause);
+        }
+        if !self.dirs[hosted.log_dir()].is_responsive() {
+            return Verdict::Wait(READ_PAUSE);
+        }
+        self.judge_upload(hosted, config).unwrap_or(Verdict::Wait(READ_PAUSE))
+    }
+
+    fn judge_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> io::Result<Verdict> {
+        let partition = hosted.lock_briefly().map_err(|code| io::Error::other(code.to_string()))?;
+        let Some(upload) =
+            partition.next_upload().filter(|_| is_uploaded(&hosted.id.topic, config))
+        else {
+            hosted.upload.with(|notes| notes.lag_bytes = 0);
+            return Ok(Verdict::Nothing);
+        };
+        let Upload { epoch, from, up_to, .. } = upload;
+        let notes = hosted.upload.with(|notes| *notes);
+        let sighting = notes.sighting.filter(|it| it.epoch == epoch);
+        let log = partition.log();
+        let (size, first, last) = (log.size_bytes(), log.prefix(from), log.prefix(up_to));
+        // Earlier leaders have seen these records too. Their timestamps count only here, because a producer chooses them.
+        let inherited = sighting.is_none().then(|| log.first_unread(from, up_to));
+        drop(partition);
+
+        let position = match notes.position {
+            Some((place, position)) if place == (epoch, from) => position,
+            // The read meets the same damage, and reports it.
+            _ => first.position().unwrap_or(0),
+        };
+        let sighting = sighting.filter(|it| from < it.up_to).unwrap_or_else(|| {
+            let oldest = inherited.and_then(|search| search.run().ok().flatten());
+            let dates = self.services.peers.trusted_date().zip(oldest);
+            let ms = dates.map_or(0, |(now, it)| now.get().saturating_sub(it.timestamp.get()));
+            let age = Duration::from_millis(ms.max(0).unsigned_abs());
+            Sighting { epoch, up_to, at: Instant::now(), age }
+        });
+        let before = first.whole_bytes + position;
+        let lag_bytes = size.saturating_sub(before);
+        hosted.upload.with(|notes| {
+            notes.sighting = Some(sighting);
+            notes.position = Some(((epoch, from), position));
+            notes.lag_bytes = lag_bytes;
+        });
+
+        let settings = self.config();
+        let awaited_pause = AWAITED_PAUSE.min(settings.log.retention_check_interval);
+        let wait_for = |bytes| {
+            let age = sighting.age.saturating_add(sighting.at.elapsed());
+            let awaited_in = upload.is_awaited.then(|| rest_of(awaited_pause, notes.hurried_at));
+            let pending = PendingRecords { bytes, age, awaited_in };
+            let wait = pending.wait(settings.remote.object_bytes as u64);
+            if upload.is_repeated { Duration::ZERO } else { wait }
+        };
+        if !wait_for(lag_bytes).is_zero() {
+            return Ok(Verdict::Wait(wait_for(lag_bytes)));
+        }
+        // An open transaction or a slow follower may hold back most of the lag.
+        let bytes = last.position().map_or(size, |it| last.whole_bytes + it).saturating_sub(before);
+        let wait = wait_for(bytes);
+        Ok(if wait.is_zero() { Verdict::Due { upload, bytes } } else { Verdict::Wait(wait) })
+    }
+}

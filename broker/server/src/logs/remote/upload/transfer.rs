@@ -1,0 +1,232 @@
+//! Transfers: the workers that read a run from the local log, check it, and write it to the store.
+//!
+//! A run is a copy in memory, so a slow store keeps no file alive. All runs share one budget, which no client's account pays.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::partition::Upload;
+use futures::stream::{FuturesUnordered, StreamExt};
+use protocol::batch::RecordBatch;
+use protocol::ids::{LeaderEpoch, Offset};
+use storage::log::{AbortedSearch, ReadLimits, ReadPlan};
+use storage::remote::{Run, RunIndex, RunName, verified_batches};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep};
+
+use super::progress::Verdict;
+use super::{TICK, Uploader};
+use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
+use crate::logs::damage::read_checks::Scrutiny;
+use crate::logs::damage::repair::has_source;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::reads::load_cold;
+use crate::scheduling::Tenant;
+
+/// The number of partitions that are uploaded at once.
+const WORKERS: usize = 16;
+
+/// The size of the runs in memory. A larger run takes all of it.
+const BUDGET_BYTES: u32 = 64 << 20;
+
+/// The size of one read. Consumers of old records get their turns in between.
+const PIECE_BYTES: u64 = 1 << 20;
+
+/// The tenant as which uploads take turns at a disk.
+const TENANT: &str = "(uploads)";
+
+/// Checked batches of a log.
+#[derive(Debug, Default)]
+struct Records {
+    pieces: Vec<Bytes>,
+    /// The batches in those pieces.
+    batches: Vec<RecordBatch>,
+    bytes: u64,
+}
+
+impl Records {
+    fn end(&self) -> Option<Offset> {
+        self.batches.last().map(|batch| batch.header().next_offset())
+    }
+}
+
+/// Runs until it is aborted.
+pub(super) async fn run(uploader: Uploader) {
+    let budget = Semaphore::new(BUDGET_BYTES as usize);
+    // This polls only the workers that were woken. Each poll of a large PUT hands the thread's tasks to another thread.
+    let mut workers = FuturesUnordered::new();
+    for _ in 0..WORKERS {
+        workers.push(work(&uploader, &budget));
+    }
+    workers.next().await;
+}
+
+async fn work(uploader: &Uploader, budget: &Semaphore) {
+    let Uploader { partitions, remote } = uploader;
+    loop {
+        let claim = remote.uploads.due.next().await;
+        remote.uploads.backoff.wait().await;
+        while !remote.bucket.takes_uploads() {
+            partitions.ticks.wait(TICK).await;
+        }
+        let Some((hosted, config)) = partitions.hosted_with_config(claim.key) else { continue };
+        let held = Arc::clone(&hosted);
+        let verdict = partitions.blocking(move |it| it.examine_upload(&held, &config)).await;
+        if let Ok(Verdict::Due { upload, bytes }) = verdict {
+            uploader.transfer(&hosted, &upload, bytes, budget).await;
+            claim.requeue();
+        } else {
+            drop(claim);
+            hosted.review_for(Chore::Upload);
+        }
+    }
+}
+
+impl Uploader {
+    /// Makes one attempt to write the next run of an upload, whose records have `pending_bytes`.
+    async fn transfer(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        upload: &Upload,
+        pending_bytes: u64,
+        budget: &Semaphore,
+    ) {
+        let Self { partitions, remote } = self;
+        let object_bytes = partitions.config().remote.object_bytes as u64;
+        let bytes_max = if upload.is_repeated { u64::MAX } else { object_bytes };
+        let bytes = pending_bytes.min(bytes_max);
+        self.pace(bytes).await;
+        let _reserved = budget.acquire_many(bytes.min(BUDGET_BYTES.into()) as u32).await;
+        // Another upload may have failed while this one waited.
+        remote.uploads.backoff.wait().await;
+
+        let records = read(partitions, hosted, upload, bytes_max).await;
+        let (held, wanted) = (Arc::clone(hosted), *upload);
+        let packed = partitions.blocking(move |it| pack(it, &held, &wanted, records)).await;
+        let Ok(Some((name, parts))) = packed else {
+            hosted.upload.note_failed_read();
+            return;
+        };
+        if remote.bucket.put(&name.key(), parts).await.is_err() {
+            remote.uploads.backoff.fail(Instant::now(), partitions.services.platform.random.seed());
+            return;
+        }
+        remote.uploads.backoff.succeed();
+        if upload.is_awaited && name.run.bytes < object_bytes {
+            hosted.upload.note_hurried_run();
+        }
+        // Without the lock, the next attempt repeats this one.
+        if let Ok(mut partition) = hosted.lock_briefly() {
+            partition.finish_upload(name.run);
+        }
+        partitions.proposals.want(hosted.key());
+    }
+
+    /// Waits until `remote.log.manager.copy.max.bytes.per.second` allows more bytes.
+    async fn pace(&self, bytes: u64) {
+        let throttle = &self.remote.uploads.throttle;
+        loop {
+            let rate = self.partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;
+            let now = self.partitions.services.platform.clock.instant();
+            let wait = throttle.wait(rate, now);
+            if wait.is_zero() {
+                throttle.note(bytes as usize, rate, now);
+                return;
+            }
+            // The rate may be raised meanwhile.
+            sleep(wait.min(TICK)).await;
+        }
+    }
+}
+
+/// Reads the records of an upload until they have `bytes_max`. Stops early at records that cannot be read.
+async fn read(
+    partitions: &Arc<Partitions>,
+    hosted: &Arc<HostedPartition>,
+    upload: &Upload,
+    bytes_max: u64,
+) -> Records {
+    let tenant = Tenant::Principal(TENANT.into());
+    let (mut records, mut from) = (Records::default(), upload.from);
+    while from < upload.up_to && records.bytes < bytes_max {
+        let max_bytes = PIECE_BYTES.min(bytes_max - records.bytes) as usize;
+        let limits = ReadLimits { max_bytes, up_to: upload.up_to, at_least_one: true };
+        let Some(plan) = plan(hosted, from, limits) else { break };
+        let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
+        let held = Arc::clone(hosted);
+        let checked = partitions.blocking(move |it| check(it, &held, from, &loaded)).await;
+        let Ok(Some((piece, batches))) = checked else { break };
+        records.bytes += piece.len() as u64;
+        records.pieces.push(piece);
+        records.batches.extend(batches);
+        let Some(end) = records.end().filter(|end| *end > from) else { break };
+        from = end;
+    }
+    records
+}
+
+fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Box<ReadPlan>> {
+    let partition = hosted.lock_briefly().ok()?;
+    partition.log().read(from, limits).ok().map(Box::new)
+}
+
+/// Copies a piece out of its segment's map, and checks it: the upload may become the only copy. Damage alerts the scrubber.
+fn check(
+    partitions: &Partitions,
+    hosted: &Arc<HostedPartition>,
+    from: Offset,
+    loaded: &[u8],
+) -> Option<(Bytes, Vec<RecordBatch>)> {
+    let piece = Bytes::copy_from_slice(loaded);
+    // A gap is damage too, unless no other replica has anything better.
+    let allows_gaps = *hosted.scrutiny.lock() == Scrutiny::Off || !has_source(partitions, hosted);
+    let batches = verified_batches(piece.clone()).ok();
+    let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));
+    if batches.is_none() {
+        partitions.read_checks.suspect(hosted, Some(from));
+    }
+    Some((piece, batches?))
+}
+
+fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
+    let ends = batches.iter().map(|batch| batch.header().next_offset());
+    let mut expected = std::iter::once(from).chain(ends).zip(batches);
+    expected.any(|(offset, batch)| batch.header().base_offset > offset)
+}
+
+/// Begins the run with these records, and returns its name and its content. Returns `None` if the upload is outdated, or the log
+/// cannot be read. Blocks.
+fn pack(
+    partitions: &Partitions,
+    hosted: &Arc<HostedPartition>,
+    upload: &Upload,
+    records: Records,
+) -> Option<(RunName, Vec<Bytes>)> {
+    let (run, search) = begin(partitions, hosted, upload, &records)?;
+    let Ok(aborted) = search.run(run.end) else {
+        partitions.read_checks.suspect(hosted, Some(run.first));
+        return None;
+    };
+    let name = RunName { partition: hosted.key(), run };
+    let mut parts = records.pieces;
+    parts.push(RunIndex::build(&name, &records.batches, aborted).encode());
+    Some((name, parts))
+}
+
+fn begin(
+    partitions: &Partitions,
+    hosted: &HostedPartition,
+    upload: &Upload,
+    records: &Records,
+) -> Option<(Run, AbortedSearch)> {
+    let (first, end, services) = (upload.from, records.end()?, &partitions.services);
+    let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
+    let youngest = largest.filter(|time| time.get() >= 0).unwrap_or_else(|| services.peers.date());
+    let mut partition = hosted.lock_briefly().ok()?;
+    let span = partition.begin_upload(upload, end, services.platform.random.seed())?;
+    let log = partition.log();
+    let last_epoch = log.epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
+    let run = Run { span, first, end, last_epoch, youngest, bytes: records.bytes };
+    Some((run, log.aborted_from(first)))
+}

@@ -1,0 +1,159 @@
+//! Searches by timestamp in a whole log: in its history first, and then in its segments.
+//!
+//! The names of the runs tell which one has the record, so a search normally reads one index and one piece.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use engine::partition::RemotePlan;
+use protocol::ErrorCode;
+use protocol::batch::BatchError;
+use protocol::ids::{Offset, TimestampMs};
+use storage::log::{FoundTimestamp, TimestampSearch};
+
+use super::Partitions;
+use super::hosted::{HostedPartition, Partition};
+use super::reads::{self, Chunk};
+use super::remote::cache::NotRead;
+use crate::scheduling::Tenant;
+use crate::scheduling::work_queue::WorkQueue;
+
+/// The size of each read from a run.
+const STEP_BYTES: usize = 128 << 10;
+
+/// A search in a partition that this broker leads. It waits for the store without a limit.
+pub(crate) struct Search<'a> {
+    pub(crate) partitions: &'a Partitions,
+    pub(crate) hosted: &'a Arc<HostedPartition>,
+    pub(crate) tenant: &'a Tenant,
+    /// The queue for the work that blocks or decompresses.
+    pub(crate) queue: &'a WorkQueue,
+}
+
+/// The place at which a search continues.
+enum Place {
+    Run(RemotePlan),
+    Segments(TimestampSearch),
+}
+
+type Found = Result<Option<FoundTimestamp>, ErrorCode>;
+
+impl Search<'_> {
+    /// Finds the first record with at least this timestamp.
+    pub(crate) async fn first_at(&self, time: TimestampMs) -> Found {
+        let mut from = Offset::ZERO;
+        loop {
+            let place =
+                self.as_leader(|partition| match partition.history_reaching(time, from) {
+                    Some(plan) => Place::Run(plan),
+                    None => Place::Segments(partition.log().offset_for_timestamp(time)),
+                })?;
+            match place {
+                Place::Segments(search) => return self.in_segments(search).await,
+                Place::Run(plan) => match self.in_run(plan, time).await? {
+                    ControlFlow::Break(found) => return Ok(Some(found)),
+                    ControlFlow::Continue(next) => from = next,
+                },
+            }
+        }
+    }
+
+    /// Finds the first record with the largest timestamp.
+    pub(crate) async fn youngest(&self) -> Found {
+        // This waits for the listing, and fails if a run is missing.
+        if let Some(found) = self.first_at(TimestampMs(i64::MAX)).await? {
+            return Ok(Some(found));
+        }
+        let (local, bound) =
+            self.as_leader(|it| (it.log().max_timestamp_offset(), it.youngest_in_history()))?;
+        let mut best = self.in_segments(local).await?;
+        let mut low = best.map_or(0, |it| it.timestamp.get());
+        let mut high = bound.map_or(-1, TimestampMs::get);
+        // The first guess is right unless that record was deleted, or its run has no timestamps. Then the range is halved.
+        let mut guess = high;
+        while low <= high {
+            match self.first_at(TimestampMs(guess)).await? {
+                Some(found) if found.timestamp.get() >= high => return Ok(Some(found)),
+                Some(found) => (best, low) = (Some(found), found.timestamp.get() + 1),
+                None => high = guess - 1,
+            }
+            guess = low.midpoint(high);
+        }
+        Ok(best)
+    }
+
+    fn as_leader<T>(&self, look: impl FnOnce(&Partition) -> T) -> Result<T, ErrorCode> {
+        let partition = self.hosted.lock_briefly()?;
+        partition.leader()?;
+        Ok(look(&partition))
+    }
+
+    /// Searches the first run of a plan. Without a result, returns the offset at which to continue.
+    async fn in_run(
+        &self,
+        mut plan: RemotePlan,
+        time: TimestampMs,
+    ) -> Result<ControlFlow<FoundTimestamp, Offset>, ErrorCode> {
+        let Self { partitions, hosted, tenant, queue } = *self;
+        let indexed = reads::cache_for(partitions, hosted, &plan).and_then(|(cache, name)| {
+            Ok((cache.first_reaching(tenant, &name, &plan, time)?, name.run.end))
+        });
+        let Some((first, end)) = or_wait(indexed).await? else {
+            return Ok(ControlFlow::Continue(plan.from));
+        };
+        let end = end.min(plan.limits.up_to);
+        plan.from = first.unwrap_or(end).max(plan.from);
+        plan.limits.max_bytes = STEP_BYTES;
+        while plan.from < end {
+            let read = reads::remote(partitions, tenant, hosted, &plan);
+            let Some(chunk) = or_wait(read).await? else { continue };
+            let from = std::mem::replace(&mut plan.from, chunk.end().unwrap_or(end));
+            let found = queue.run(tenant, move || first_in(&chunk, from, time)).await;
+            if let Some(found) = found.map_err(|error| self.failed(&error))? {
+                return Ok(ControlFlow::Break(found));
+            }
+        }
+        Ok(ControlFlow::Continue(end))
+    }
+
+    async fn in_segments(&self, search: TimestampSearch) -> Found {
+        self.queue.run(self.tenant, move || search.run()).await.map_err(|error| self.failed(&error))
+    }
+
+    fn failed(&self, error: &dyn std::error::Error) -> ErrorCode {
+        tracing::error!(partition = %self.hosted.id, %error, "cannot search a log by time");
+        ErrorCode::KafkaStorageError
+    }
+}
+
+/// Returns the result of a read, or `None` once it is time for another attempt.
+async fn or_wait<T>(read: Result<T, NotRead>) -> Result<Option<T>, ErrorCode> {
+    match read {
+        Ok(result) => Ok(Some(result)),
+        Err(NotRead::Failed(code)) => Err(code),
+        Err(NotRead::Pending(arrival)) => {
+            arrival.wait().await;
+            Ok(None)
+        }
+    }
+}
+
+fn first_in(
+    chunk: &Chunk,
+    from: Offset,
+    time: TimestampMs,
+) -> Result<Option<FoundTimestamp>, BatchError> {
+    for batch in chunk.batches.iter().filter(|batch| batch.header().max_timestamp >= time) {
+        let (leader_epoch, mut found) = (batch.header().partition_leader_epoch, None);
+        batch.preview(None, |record| {
+            let (offset, timestamp) = (record.offset, record.timestamp);
+            if found.is_none() && timestamp >= time && offset >= from {
+                found = Some(FoundTimestamp { offset, timestamp, leader_epoch });
+            }
+        })?;
+        if found.is_some() {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,169 @@
+//! The files and directories of a folder. All of this blocks.
+//!
+//! Several brokers change the tree at once, without locks. That works because a directory can be
+//! removed only while it is empty, and a write keeps a file in its directory from start to end.
+
+use std::fs::{self, File, Metadata};
+use std::io::{self, ErrorKind, Write};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use platform::Object;
+use uuid::Uuid;
+
+/// The beginning of the name of a file that is being written.
+const TEMPORARY_PREFIX: &str = ".sapwood-";
+
+/// The age from which a temporary file counts as abandoned. If a wrong clock makes one look so old,
+/// its write fails and is repeated.
+const STALE_AGE: Duration = Duration::from_secs(24 * 3600);
+
+/// The number of attempts to create a file in a directory that others keep removing.
+const CREATE_ATTEMPTS: usize = 100;
+
+/// A directory with one file for each object. A name that begins with a dot is no object.
+#[derive(Debug)]
+pub(super) struct Tree {
+    root: PathBuf,
+    is_read_only: bool,
+}
+
+impl Tree {
+    pub(super) fn new(root: PathBuf, is_read_only: bool) -> Self {
+        Self { root, is_read_only }
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        &self.root
+    }
+
+    /// Writes an object durably, all at once.
+    pub(super) fn write(&self, key: &str, parts: &[Bytes]) -> io::Result<()> {
+        let path = self.path_of(key)?;
+        let existing = self.root.ancestors().find(|dir| dir.exists()).unwrap_or(&self.root);
+        let temporary = path.with_file_name(format!("{TEMPORARY_PREFIX}{}", Uuid::new_v4()));
+        let written = write_file(&temporary, parts).and_then(|()| fs::rename(&temporary, &path));
+        if written.is_err() {
+            // A later listing removes the file if this fails too.
+            let _ = self.remove_file(&temporary);
+            return written;
+        }
+        // Another write may have created any of these directories, and not yet have synced it.
+        path.ancestors().skip(1).take_while(|dir| dir.starts_with(existing)).try_for_each(sync_dir)
+    }
+
+    /// Reads the part of the range that the object has, or returns `None` if it does not exist.
+    pub(super) fn read(&self, key: &str, range: Range<u64>) -> io::Result<Option<Bytes>> {
+        let Some(file) = if_present(File::open(self.path_of(key)?))? else { return Ok(None) };
+        let end = range.end.min(file.metadata()?.len());
+        let length = usize::try_from(end.saturating_sub(range.start)).map_err(io::Error::other)?;
+        let mut bytes = vec![0; length];
+        file.read_exact_at(&mut bytes, range.start)?;
+        Ok(Some(bytes.into()))
+    }
+
+    /// Lists up to `limit` objects below a prefix, and removes the abandoned files that it meets.
+    pub(super) fn list(&self, prefix: &str, limit: usize) -> io::Result<Vec<Object>> {
+        let mut objects = Vec::new();
+        let mut unvisited = vec![prefix.trim_end_matches('/').to_owned()];
+        while let Some(dir) = unvisited.pop() {
+            let Some(entries) = if_present(fs::read_dir(self.path_of(&dir)?))? else { continue };
+            for entry in entries {
+                let entry = entry?;
+                let Ok(name) = entry.file_name().into_string() else { continue };
+                let Some(metadata) = if_present(fs::metadata(entry.path()))? else { continue };
+                if name.starts_with(TEMPORARY_PREFIX) && is_stale(&metadata) && !self.is_read_only {
+                    // The listing is right even if the file stays.
+                    let _ = self.remove_file(&entry.path());
+                }
+                if name.starts_with('.') {
+                    continue;
+                }
+                let key = format!("{dir}/{name}");
+                if metadata.is_dir() {
+                    unvisited.push(key);
+                } else {
+                    objects.push(Object { key, bytes: metadata.len() });
+                }
+                if objects.len() == limit {
+                    return Ok(objects);
+                }
+            }
+        }
+        Ok(objects)
+    }
+
+    /// Removes an object, if it exists.
+    pub(super) fn remove(&self, key: &str) -> io::Result<()> {
+        self.remove_file(&self.path_of(key)?)
+    }
+
+    /// Removes a file durably, and then the directories below the root that have become empty.
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        if_present(fs::remove_file(path))?;
+        if_present(path.parent().map_or(Ok(()), sync_dir))?;
+        for dir in path.ancestors().skip(1).take_while(|dir| *dir != self.root) {
+            if if_present(fs::remove_dir(dir)).is_err() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the path of a key, which is always below the root.
+    fn path_of(&self, key: &str) -> io::Result<PathBuf> {
+        if key.split('/').any(|name| name.is_empty() || name.starts_with('.')) {
+            return Err(io::Error::new(ErrorKind::InvalidInput, "the key is invalid"));
+        }
+        Ok(self.root.join(key))
+    }
+}
+
+fn write_file(path: &Path, parts: &[Bytes]) -> io::Result<()> {
+    let mut file = create_with_dirs(path)?;
+    for part in parts {
+        file.write_all(part)?;
+    }
+    file.sync_all()
+}
+
+/// Creates a file and its directories, which a deletion may remove until the file exists.
+fn create_with_dirs(path: &Path) -> io::Result<File> {
+    let create = || {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        File::create_new(path)
+    };
+    for _ in 1..CREATE_ATTEMPTS {
+        match create() {
+            // `create_dir_all` reports the last kind if a directory vanishes while it looks.
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::NotFound
+                        | ErrorKind::StaleNetworkFileHandle
+                        | ErrorKind::AlreadyExists
+                ) => {}
+            outcome => return outcome,
+        }
+    }
+    create()
+}
+
+fn sync_dir(dir: &Path) -> io::Result<()> {
+    File::open(dir)?.sync_all()
+}
+
+fn is_stale(metadata: &Metadata) -> bool {
+    metadata.modified().is_ok_and(|time| time.elapsed().is_ok_and(|age| age > STALE_AGE))
+}
+
+/// Turns the error for a missing file into `None`.
+fn if_present<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
+    match outcome {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        outcome => outcome.map(Some),
+    }
+}

@@ -1,0 +1,16 @@
+//! The part of a log that is in an object store (KIP-405): its objects, and the metadata that says which of them count.
+//!
+//! Each object is written once, and a name never stands for two contents. This module does no I/O.
+
+mod remote_log;
+mod run;
+mod run_error;
+mod run_index;
+
+pub use remote_log::{RemoteLog, RemoteUpdate, Span};
+pub use run::{RUNS_PREFIX, Run, RunName, SpanId};
+pub use run_error::{RunError, verified_batches};
+pub use run_index::RunIndex;
+
+#[cfg(test)]
+mod tests;

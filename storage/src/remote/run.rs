@@ -1,0 +1,112 @@
+//! A run: an object with consecutive batches of one partition. Its name has all that retention and searches need, so a listing is the index.
+//!
+//! ```text
+//! runs/<topic id>/<partition>/<first offset>_<end offset>_<span's epoch>_<span's number>_<last epoch>_<youngest>_<bytes>
+//! ```
+
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
+use uuid::Uuid;
+
+/// The beginning of the keys of all runs.
+pub const RUNS_PREFIX: &str = "runs/";
+
+/// A length that no run reaches, so that sums of lengths cannot overflow.
+const BYTES_LIMIT: u64 = 1 << 40;
+
+/// The description of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Run {
+    /// The span that it belongs to.
+    pub span: SpanId,
+    /// Its first offset. Its first batch may begin earlier, or later.
+    pub first: Offset,
+    /// The offset after its last batch.
+    pub end: Offset,
+    /// The leader epoch of its last record.
+    pub last_epoch: LeaderEpoch,
+    /// Its largest timestamp, or the time of the upload if its records have none.
+    pub youngest: TimestampMs,
+    /// The length of its batches. Its index follows them.
+    pub bytes: u64,
+}
+
+/// Identifies a [span](super::Span).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SpanId {
+    /// The epoch of the leader that uploads it. No later leader can extend it.
+    pub epoch: LeaderEpoch,
+    /// A random number, because a copy of the cluster reaches the same epochs with other records.
+    pub number: u64,
+}
+
+/// The name of a run in the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunName {
+    /// The topic id and the index of its partition.
+    pub partition: (TopicId, PartitionIndex),
+    /// The run.
+    pub run: Run,
+}
+
+impl RunName {
+    /// Returns the beginning of the keys of a partition's runs.
+    pub fn prefix((topic, index): (TopicId, PartitionIndex)) -> String {
+        format!("{RUNS_PREFIX}{}/{index}/", topic.0.simple())
+    }
+
+    /// Returns the key of the object.
+    pub fn key(&self) -> String {
+        let Run { span: SpanId { epoch, number }, first, end, last_epoch, youngest, bytes } =
+            self.run;
+        let (prefix, first, youngest) = (Self::prefix(self.partition), first.get(), youngest.get());
+        format!("{prefix}{first:020}_{end}_{epoch}_{number:016x}_{last_epoch}_{youngest}_{bytes}")
+    }
+
+    /// Parses a key. Returns `None` unless [`Self::key`] could have returned it.
+    pub fn parse(key: &str) -> Option<Self> {
+        let path = Vec::from_iter(key.strip_prefix(RUNS_PREFIX)?.split('/'));
+        let [topic, index, name] = path[..] else { return None };
+        let fields = Vec::from_iter(name.split('_'));
+        let [first, end, epoch, number, last_epoch, youngest, bytes] = fields[..] else {
+            return None;
+        };
+        let epoch = LeaderEpoch(epoch.parse().ok()?);
+        let run = Run {
+            span: SpanId { epoch, number: u64::from_str_radix(number, 16).ok()? },
+            first: Offset(first.parse().ok()?),
+            end: Offset(end.parse().ok()?),
+            last_epoch: LeaderEpoch(last_epoch.parse().ok()?),
+            youngest: TimestampMs(youngest.parse().ok()?),
+            bytes: bytes.parse().ok()?,
+        };
+        let partition =
+            (TopicId(Uuid::try_parse(topic).ok()?), PartitionIndex(index.parse().ok()?));
+        let is_possible =
+            Offset::ZERO <= run.first && run.first < run.end && run.bytes < BYTES_LIMIT;
+        let name = Self { partition, run };
+        (is_possible && name.key() == key).then_some(name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_exact_key_of_a_run_parses() {
+        let key = "runs/00000000000000000000000000000007/3/00000000000000000040_90_5_00000000000000ff_-1_1800000000000_4096";
+        let name = RunName::parse(key).expect("it is a run");
+        assert_eq!((name.run.first, name.run.end, name.run.bytes), (Offset(40), Offset(90), 4096));
+        assert_eq!(name.key(), key);
+        let changes = [
+            ("_4096", "_4096.bak"),
+            ("_4096", "_18446744073709551615"),
+            ("_90_", "_40_"),
+            ("/3/", "/03/"),
+            ("/3/0", "/3/-"),
+        ];
+        for other in changes.map(|(from, to)| key.replace(from, to)) {
+            assert_eq!(RunName::parse(&other), None, "{other}");
+        }
+    }
+}

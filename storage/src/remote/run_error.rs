@@ -1,0 +1,48 @@
+//! The checks of bytes that come from the store.
+
+use bytes::Bytes;
+use protocol::batch::{BatchError, RecordBatch};
+use protocol::ids::Offset;
+
+/// The reason why a part of a run cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RunError {
+    /// The index is damaged.
+    #[error("the run's index is damaged: {0}")]
+    Index(&'static str),
+    /// A newer release wrote the run.
+    #[error(
+        "the run has {what} {number}: it comes from a newer release. Run that release or a later one"
+    )]
+    Unsupported {
+        /// The name of the field.
+        what: &'static str,
+        /// Its value.
+        number: u8,
+    },
+    /// The index does not match the name of its object.
+    #[error("the object holds another run than its name says")]
+    OtherRun,
+    /// A batch is damaged or incomplete.
+    #[error(transparent)]
+    Batch(#[from] BatchError),
+    /// The offsets of a batch do not follow those of the one before it.
+    #[error("the run's batch at offset {0} is out of order")]
+    OutOfOrder(Offset),
+}
+
+/// Splits bytes into batches. These must be whole, and have valid checksums and ascending offsets.
+pub fn verified_batches(mut bytes: Bytes) -> Result<Vec<RecordBatch>, RunError> {
+    let (mut batches, mut end) = (Vec::new(), Offset::ZERO);
+    while !bytes.is_empty() {
+        let batch = RecordBatch::take(&mut bytes)?;
+        batch.verify_crc()?;
+        let header = batch.header();
+        if header.base_offset < end || header.next_offset() <= header.base_offset {
+            return Err(RunError::OutOfOrder(header.base_offset));
+        }
+        end = header.next_offset();
+        batches.push(batch);
+    }
+    Ok(batches)
+}

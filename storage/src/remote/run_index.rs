@@ -1,0 +1,200 @@
+//! The index of a run, which follows its batches in the same object. `FORMAT.md` has the layout.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use bytes::Bytes;
+use protocol::batch::{HEADER_LEN, RecordBatch};
+use protocol::ids::{Offset, TimestampMs};
+
+use super::{RunError, RunName};
+use crate::segment::txn_index::{AbortedTransaction, TxnIndex};
+
+const MAGIC: &[u8; 4] = b"SWR1";
+const VERSION: u8 = 0;
+/// The transformation of batches that are stored as they are.
+const PLAIN: u8 = 0;
+/// The length of all fields before the blocks.
+const FIXED_LEN: u64 = 62;
+/// The minimum size of each block but the last.
+const BLOCK_BYTES: u64 = 64 << 10;
+const TRUNCATED: RunError = RunError::Index("it is truncated");
+
+/// The positions, the timestamps and the aborted transactions of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunIndex {
+    name: RunName,
+    /// They ascend, and together have all batches.
+    blocks: Vec<Block>,
+    /// They are sorted by their markers.
+    aborted: Vec<AbortedTransaction>,
+}
+
+/// Consecutive batches. A block begins where the one before it ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Block {
+    end: Offset,
+    end_position: u64,
+    largest: TimestampMs,
+}
+
+impl RunIndex {
+    /// Indexes the batches of a run. `aborted` has the aborted transactions that overlap it, even if their markers lie beyond it.
+    pub fn build(
+        name: &RunName,
+        batches: &[RecordBatch],
+        aborted: Vec<AbortedTransaction>,
+    ) -> Self {
+        Self { name: *name, blocks: blocks_of(batches), aborted: with_batches(aborted, batches) }
+    }
+
+    /// Returns an upper bound for the length of a run's encoded index.
+    pub fn bytes_max(name: &RunName) -> u64 {
+        let blocks = name.run.bytes / BLOCK_BYTES + 1;
+        let batches = name.run.bytes / HEADER_LEN as u64;
+        FIXED_LEN + blocks * Block::LEN as u64 + batches * AbortedTransaction::LEN as u64
+    }
+
+    /// Returns the bytes that follow the batches.
+    pub fn encode(&self) -> Bytes {
+        let mut body = vec![VERSION, PLAIN];
+        body.extend(identity(&self.name));
+        body.extend((self.blocks.len() as u32).to_be_bytes());
+        body.extend(self.blocks.iter().copied().flat_map(Block::to_fields).flatten());
+        body.extend(AbortedTransaction::to_bytes(&self.aborted));
+        let crc = crc32fast::hash(&body).to_be_bytes();
+        [MAGIC.as_slice(), crc.as_slice(), body.as_slice()].concat().into()
+    }
+
+    /// Parses the bytes that follow the batches in the object with this name.
+    pub fn decode(name: &RunName, bytes: &[u8]) -> Result<Self, RunError> {
+        let rest = checked_body(bytes)?;
+        let rest = rest.strip_prefix(identity(name).as_slice()).ok_or(RunError::OtherRun)?;
+        let (count, rest) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
+        let length = (u32::from_be_bytes(*count) as usize).saturating_mul(Block::LEN);
+        let (blocks, rest) = rest.split_at_checked(length).ok_or(TRUNCATED)?;
+        let fields = blocks.as_chunks::<8>().0;
+        let blocks = Vec::from_iter(fields.as_chunks::<3>().0.iter().map(Block::from_fields));
+        let aborted = TxnIndex::parse(name.run.first, rest)
+            .map_err(|_| RunError::Index("an aborted transaction is invalid"))?;
+        let index = Self { name: *name, blocks, aborted: aborted.entries().to_vec() };
+        let ascends = |(at, block): (usize, &Block)| {
+            let (offset, position) = index.start_of(at);
+            offset < block.end && position < block.end_position
+        };
+        if !index.blocks.iter().enumerate().all(ascends) {
+            return Err(RunError::Index("its blocks do not ascend"));
+        }
+        if index.start_of(index.blocks.len()).1 != name.run.bytes {
+            return Err(RunError::OtherRun);
+        }
+        Ok(index)
+    }
+
+    /// Returns the positions of whole blocks: the one with the first batch that ends after `from`, and as many more as `bytes` need.
+    /// The range is empty if there is no such batch.
+    pub fn range(&self, from: Offset, bytes: u64) -> Range<u64> {
+        let first = self.blocks.partition_point(|block| block.end <= from);
+        let (_, start) = self.start_of(first);
+        let mut ends = self.blocks[first..].iter().map(|block| block.end_position);
+        start..ends.find(|end| end - start >= bytes).unwrap_or(self.name.run.bytes)
+    }
+
+    /// Returns the first offset of the first block with a timestamp of at least `time`.
+    pub fn first_reaching(&self, time: TimestampMs) -> Option<Offset> {
+        let at = self.blocks.iter().position(|block| block.largest >= time)?;
+        Some(self.start_of(at).0)
+    }
+
+    /// Returns the aborted transactions that a reader of these offsets needs.
+    pub fn aborted(&self, offsets: Range<Offset>) -> Vec<AbortedTransaction> {
+        let first = self.aborted.partition_point(|it| it.marker_offset < offsets.start);
+        self.aborted[first..].iter().filter(|it| it.first_offset < offsets.end).copied().collect()
+    }
+
+    /// Returns the memory that it takes.
+    pub fn memory_bytes(&self) -> usize {
+        size_of::<Self>()
+            + self.blocks.capacity() * size_of::<Block>()
+            + self.aborted.capacity() * size_of::<AbortedTransaction>()
+    }
+
+    /// Returns the offset and the position after the first `blocks` blocks.
+    fn start_of(&self, blocks: usize) -> (Offset, u64) {
+        let before = self.blocks[..blocks].last();
+        before.map_or((self.name.run.first, 0), |block| (block.end, block.end_position))
+    }
+}
+
+impl Block {
+    const LEN: usize = 24;
+
+    fn to_fields(self) -> [[u8; 8]; 3] {
+        let Self { end, end_position, largest } = self;
+        [end.get().to_be_bytes(), end_position.to_be_bytes(), largest.get().to_be_bytes()]
+    }
+
+    fn from_fields(&[end, end_position, largest]: &[[u8; 8]; 3]) -> Self {
+        Self {
+            end: Offset(i64::from_be_bytes(end)),
+            end_position: u64::from_be_bytes(end_position),
+            largest: TimestampMs(i64::from_be_bytes(largest)),
+        }
+    }
+}
+
+fn blocks_of(batches: &[RecordBatch]) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    let (mut start, mut end_position, mut largest) = (0, 0, TimestampMs::NONE);
+    for (at, batch) in batches.iter().enumerate() {
+        end_position += batch.size_in_bytes() as u64;
+        largest = largest.max(batch.header().max_timestamp);
+        if end_position - start >= BLOCK_BYTES || at + 1 == batches.len() {
+            blocks.push(Block { end: batch.header().next_offset(), end_position, largest });
+            (start, largest) = (end_position, TimestampMs::NONE);
+        }
+    }
+    blocks
+}
+
+/// Keeps the transactions that have one of these batches, so that the size of a run limits that of its index.
+fn with_batches(
+    mut aborted: Vec<AbortedTransaction>,
+    batches: &[RecordBatch],
+) -> Vec<AbortedTransaction> {
+    let headers = batches.iter().map(RecordBatch::header).filter(|it| it.is_transactional());
+    let written = BTreeSet::from_iter(headers.map(|it| (it.producer_id, it.last_offset())));
+    aborted.retain(|it| {
+        let next = written.range((it.producer_id, it.first_offset)..).next();
+        next.is_some_and(|next| *next <= (it.producer_id, it.marker_offset))
+    });
+    aborted.sort_by_key(|it| it.marker_offset);
+    aborted.dedup_by_key(|it| it.marker_offset);
+    aborted
+}
+
+/// Returns the fields that tie an index to its object.
+fn identity(&RunName { partition: (topic, index), run }: &RunName) -> Vec<u8> {
+    let mut bytes = topic.0.as_bytes().to_vec();
+    bytes.extend(index.get().to_be_bytes());
+    bytes.extend(run.span.epoch.get().to_be_bytes());
+    bytes.extend(run.span.number.to_be_bytes());
+    bytes.extend(run.first.get().to_be_bytes());
+    bytes.extend(run.end.get().to_be_bytes());
+    bytes
+}
+
+/// Checks the magic, the checksum, the version and the transformation, and returns the rest.
+fn checked_body(bytes: &[u8]) -> Result<&[u8], RunError> {
+    let rest = bytes.strip_prefix(MAGIC.as_slice()).ok_or(RunError::Index("it lacks its magic"))?;
+    let (crc, body) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
+    if crc32fast::hash(body) != u32::from_be_bytes(*crc) {
+        return Err(RunError::Index("its checksum is wrong"));
+    }
+    match body {
+        [VERSION, PLAIN, rest @ ..] => Ok(rest),
+        &[VERSION, number, ..] => Err(RunError::Unsupported { what: "transformation", number }),
+        &[number, _, ..] => Err(RunError::Unsupported { what: "version", number }),
+        _ => Err(TRUNCATED),
+    }
+}

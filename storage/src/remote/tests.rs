@@ -1,0 +1,183 @@
+//! Tests of the content of runs.
+
+use bytes::Bytes;
+use protocol::batch::{BatchBuilder, BatchError, BatchOptions, RecordBatch};
+use protocol::ids::{
+    LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TimestampMs, TopicId,
+};
+use uuid::Uuid;
+
+use super::*;
+use crate::segment::txn_index::AbortedTransaction;
+
+/// Returns a transactional batch with one record, whose timestamp is ten times its offset.
+fn batch(offset: i64, producer: i64, bytes: usize) -> RecordBatch {
+    let mut builder = BatchBuilder::new(BatchOptions {
+        producer_id: ProducerId(producer),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(0),
+        transactional: true,
+        ..BatchOptions::default()
+    });
+    builder.append(TimestampMs(10 * offset), None, Some(vec![0; bytes].as_slice()), &[]);
+    builder.build(Offset(offset)).expect("a batch")
+}
+
+fn joined(batches: &[RecordBatch]) -> Bytes {
+    Vec::from_iter(batches.iter().flat_map(|batch| batch.bytes().to_vec())).into()
+}
+
+fn name_of(batches: &[RecordBatch]) -> RunName {
+    let last = batches.last().expect("a run has a batch").header();
+    let run = Run {
+        span: SpanId { epoch: LeaderEpoch(5), number: 255 },
+        first: batches[0].header().base_offset,
+        end: last.next_offset(),
+        last_epoch: LeaderEpoch(4),
+        youngest: last.max_timestamp,
+        bytes: joined(batches).len() as u64,
+    };
+    RunName { partition: (TopicId(Uuid::from_u128(7)), PartitionIndex(3)), run }
+}
+
+fn aborted(producer: i64, first: i64, marker: i64) -> AbortedTransaction {
+    AbortedTransaction {
+        producer_id: ProducerId(producer),
+        first_offset: Offset(first),
+        marker_offset: Offset(marker),
+        last_stable_offset: Offset(marker + 1),
+    }
+}
+
+fn small() -> (RunName, RunIndex) {
+    let batches = [batch(40, 9, 1), batch(41, 9, 1)];
+    let name = name_of(&batches);
+    (name, RunIndex::build(&name, &batches, vec![aborted(9, 30, 50)]))
+}
+
+fn with_valid_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
+    let crc = crc32fast::hash(&bytes[8..]);
+    bytes[4..8].copy_from_slice(&crc.to_be_bytes());
+    bytes
+}
+
+/// Every later release must read these bytes.
+#[test]
+fn the_encoding_of_an_index_is_stable() {
+    let golden = [
+        "53575231 4b1c9b7f",
+        "00 00",
+        "00000000000000000000000000000007 00000003",
+        "00000005 00000000000000ff",
+        "0000000000000028 000000000000002a",
+        "00000001",
+        "000000000000002a 000000000000008a 000000000000019a",
+        "0000 0000000000000009 000000000000001e 0000000000000032 0000000000000033",
+    ];
+    let (name, index) = small();
+    let hex = String::from_iter(index.encode().iter().map(|byte| format!("{byte:02x}")));
+    assert_eq!(hex, golden.concat().replace(' ', ""));
+    assert_eq!(RunIndex::decode(&name, &index.encode()), Ok(index));
+}
+
+#[test]
+fn an_index_belongs_to_one_name() {
+    let (name, index) = small();
+    let changes: [fn(&mut RunName); 7] = [
+        |it| it.partition.0 = TopicId::ZERO,
+        |it| it.partition.1 = PartitionIndex(0),
+        |it| it.run.span.epoch = LeaderEpoch(0),
+        |it| it.run.span.number = 0,
+        |it| it.run.first = Offset(0),
+        |it| it.run.end = Offset(99),
+        |it| it.run.bytes = 99,
+    ];
+    for change in changes {
+        let mut other = name;
+        change(&mut other);
+        assert_eq!(RunIndex::decode(&other, &index.encode()), Err(RunError::OtherRun));
+    }
+}
+
+#[test]
+fn a_run_of_a_newer_release_is_refused_by_name() {
+    let (name, index) = small();
+    for (at, what) in [(8, "version"), (9, "transformation")] {
+        let mut bytes = index.encode().to_vec();
+        bytes[at] = 1;
+        let decoded = RunIndex::decode(&name, &with_valid_checksum(bytes));
+        assert_eq!(decoded, Err(RunError::Unsupported { what, number: 1 }));
+    }
+}
+
+#[test]
+fn damage_is_detected_and_a_forged_index_stays_within_its_run() {
+    let batches = Vec::from_iter((0..3).map(|offset| batch(offset, 9, 70_000)));
+    let name = name_of(&batches);
+    let intact = RunIndex::build(&name, &batches, vec![aborted(9, 0, 5)]).encode();
+    for at in 0..intact.len() {
+        assert!(RunIndex::decode(&name, &intact[..at]).is_err(), "cut at {at}");
+        let cut = with_valid_checksum(intact[..at.max(8)].to_vec());
+        let flipped = [0x01_u8, 0x80, 0xff].map(|bits| {
+            let mut bytes = intact.to_vec();
+            bytes[at] ^= bits;
+            assert!(RunIndex::decode(&name, &bytes).is_err(), "changed at {at}");
+            with_valid_checksum(bytes)
+        });
+        for forged in flipped.iter().chain([&cut]) {
+            let Ok(index) = RunIndex::decode(&name, forged) else { continue };
+            for from in [i64::MIN, 0, 1, 2, i64::MAX] {
+                let range = index.range(Offset(from), 1);
+                assert!(range.start <= range.end && range.end <= name.run.bytes, "{range:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_range_has_whole_batches_from_shortly_before_the_wanted_one() {
+    // Compaction has removed the odd offsets.
+    let batches = Vec::from_iter((0..40).map(|number| batch(100 + 2 * number, 9, 10_000)));
+    let (name, object) = (name_of(&batches), joined(&batches));
+    let index = RunIndex::build(&name, &batches, Vec::new());
+    let read = |from, bytes| {
+        let range = index.range(from, bytes);
+        verified_batches(object.slice(range.start as usize..range.end as usize)).expect("whole")
+    };
+    for from in 100..179 {
+        let wanted = &batches[(from as usize - 99) / 2];
+        let block = read(Offset(from), 0);
+        assert!(block.contains(wanted) && block.len() <= 7, "from {from}");
+        let found = index.first_reaching(TimestampMs(10 * from)).expect("a record is that young");
+        assert_eq!(read(found, 0), block, "from {from}");
+    }
+    assert_eq!(read(Offset(100), 100_000), batches[..14]);
+    assert_eq!(read(Offset(0), u64::MAX), batches);
+    assert!(read(Offset(179), 1).is_empty());
+    assert_eq!(index.first_reaching(TimestampMs(1781)), None);
+}
+
+#[test]
+fn an_index_keeps_only_the_transactions_with_batches_in_its_run() {
+    let batches = Vec::from_iter((10..20).map(|offset| batch(offset, offset, 0)));
+    let name = name_of(&batches);
+    let own = Vec::from_iter((10..20).map(|offset| aborted(offset, offset, offset + 10)));
+    let spanning = (100..200).map(|producer| aborted(producer, 0, producer));
+    let index = RunIndex::build(&name, &batches, spanning.chain(own.clone()).collect());
+    assert_eq!(index.aborted(Offset(10)..Offset(20)), own);
+    assert_eq!(index.aborted(Offset(15)..Offset(17)), own[..7]);
+    assert!(index.encode().len() as u64 <= RunIndex::bytes_max(&name));
+}
+
+#[test]
+fn incomplete_damaged_and_repeated_batches_are_refused() {
+    let whole = joined(&[batch(1, 9, 1), batch(2, 9, 1)]);
+    let cut = verified_batches(whole.slice(..whole.len() - 1));
+    assert!(matches!(cut, Err(RunError::Batch(BatchError::Truncated { .. }))), "{cut:?}");
+    let mut damaged = whole.to_vec();
+    damaged[65] ^= 1;
+    let damaged = verified_batches(damaged.into());
+    assert!(matches!(damaged, Err(RunError::Batch(BatchError::Crc { .. }))), "{damaged:?}");
+    let repeated = verified_batches(joined(&[batch(1, 9, 1), batch(1, 9, 1)]));
+    assert_eq!(repeated, Err(RunError::OutOfOrder(Offset(1))));
+}

@@ -1,0 +1,165 @@
+//! The audit of a topic: compares its ledger with the metadata, the bucket and the running replicas.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context, Result, ensure};
+use bytes::Bytes;
+use engine::partition::Offsets;
+use protocol::batch::batches;
+use protocol::ids::{LeaderEpoch, NodeId, Offset};
+use storage::remote::{RemoteLog, Run, RunName};
+
+use super::ledger::Ledger;
+use crate::sim::history::Mark;
+use crate::sim::partial::stage::Stage;
+use crate::sim::replicas;
+
+/// The state that one audit of a topic leaves for the next.
+#[derive(Debug)]
+pub(super) struct Audit {
+    pub(super) ledger: Ledger,
+    /// The leader epoch and the end of the remote log in the last image.
+    last: (LeaderEpoch, Offset),
+    /// The keys of the runs whose records the ledger has.
+    read: BTreeSet<String>,
+    /// The last epoch whose leader's log was compared with the ledger.
+    compared: Option<LeaderEpoch>,
+}
+
+/// A running replica.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Replica {
+    pub(super) id: NodeId,
+    /// The epoch in which it believes that it leads.
+    pub(super) leads: Option<LeaderEpoch>,
+    pub(super) offsets: Offsets,
+}
+
+/// A run in the bucket.
+struct Stored {
+    key: String,
+    run: Run,
+    content: Bytes,
+}
+
+impl Audit {
+    pub(super) fn new(ledger: Ledger) -> Self {
+        Self { ledger, last: Default::default(), read: BTreeSet::new(), compared: None }
+    }
+
+    /// Checks all invariants that hold at every moment.
+    pub(super) fn check(&mut self, stage: &Stage) -> Result<()> {
+        let (image, key) = (stage.world.metadata.image(), self.ledger.key());
+        let remote = image.remote().log(key).cloned().unwrap_or_default();
+        let partition = image.topics().by_id(key.0).and_then(|topic| topic.partition(key.1));
+        let epoch = partition.map(|partition| partition.leader_epoch);
+        let mut stored = Vec::new();
+        for (key, content) in stage.world.bucket.objects(&RunName::prefix(key)) {
+            let name = RunName::parse(&key).with_context(|| format!("{key} is no run"))?;
+            stored.push(Stored { key, run: name.run, content });
+        }
+        self.check_fencing(&remote, epoch)?;
+        self.check_runs(&remote, &stored)?;
+        let running = running_replicas(stage, &self.ledger);
+        if let Some(leader) = running.iter().find(|it| it.leads.is_some() && it.leads == epoch) {
+            self.check_leader(leader, &remote, &stored)?;
+            if std::mem::replace(&mut self.compared, epoch) != epoch {
+                self.compare_log(stage, leader).context("the log of a new leader differs")?;
+            }
+        }
+        // The log start of a follower is only the start of its tail.
+        let starts = running.iter().filter(|it| it.leads.is_some()).map(|it| it.offsets.start);
+        let mut book = self.ledger.book();
+        book.start = starts.fold(book.start.max(remote.start), Offset::max);
+        book.end = running.iter().map(|it| it.offsets.end).fold(book.end, Offset::max);
+        book.settle(self.ledger.kind)
+    }
+
+    /// Checks that no span has grown after its leader was deposed.
+    fn check_fencing(&mut self, remote: &RemoteLog, epoch: Option<LeaderEpoch>) -> Result<()> {
+        let (known_epoch, known_end) = self.last;
+        let mut grown = remote.spans.iter().filter(|span| span.end > known_end);
+        let stale = grown.find(|span| span.id.epoch < known_epoch);
+        ensure!(stale.is_none(), "{stale:?} has grown in leader epoch {known_epoch}");
+        self.last = (epoch.unwrap_or(known_epoch), remote.end());
+        Ok(())
+    }
+
+    /// Checks that the bucket has the whole remote log, with the records that were acknowledged.
+    fn check_runs(&mut self, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
+        let mut covered = remote.start;
+        // The keys of a partition ascend with their first offsets.
+        for Stored { key, run, content } in stored.iter().filter(|it| remote.contains(&it.run)) {
+            ensure!(run.first <= covered, "the bucket lacks offset {covered} of {remote:?}");
+            covered = covered.max(run.end);
+            if self.read.insert(key.clone()) {
+                self.read_run(run, content).with_context(|| format!("the run {key} is wrong"))?;
+            }
+        }
+        ensure!(covered == remote.end(), "the bucket lacks offset {covered} of {remote:?}");
+        Ok(())
+    }
+
+    fn read_run(&self, run: &Run, content: &Bytes) -> Result<()> {
+        let length = usize::try_from(run.bytes)?;
+        ensure!(length <= content.len(), "it has only {} bytes", content.len());
+        let mut next = run.first;
+        for (offset, mark) in marks(content.slice(..length))? {
+            if offset >= run.first {
+                ensure!(offset == next, "it has offset {offset} in place of {next}");
+                self.ledger.book().note_uploaded(offset, mark)?;
+                next = offset.next();
+            }
+        }
+        ensure!(next == run.end, "it ends at {next}");
+        Ok(())
+    }
+
+    fn check_leader(&self, leader: &Replica, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
+        let Offsets { start, local_start, last_stable, end, .. } = leader.offsets;
+        ensure!(start >= self.ledger.book().trimmed, "trimmed records return with {leader:?}");
+        ensure!(end >= remote.end(), "{leader:?} ends within {remote:?}");
+        let is_whole = start == local_start || local_start <= remote.end();
+        ensure!(is_whole, "{leader:?} has removed records beyond {remote:?}");
+        let mut own = stored.iter().filter(|it| Some(it.run.span.epoch) == leader.leads);
+        let early = own.find(|it| it.run.end > last_stable).map(|it| &it.key);
+        ensure!(early.is_none(), "{early:?} reaches beyond the last stable offset {last_stable}");
+        Ok(())
+    }
+
+    fn compare_log(&self, stage: &Stage, leader: &Replica) -> Result<()> {
+        let local = leader.offsets.local_start..leader.offsets.end;
+        for batch in replicas::read(&stage.world, leader.id, &self.ledger.of).into_values() {
+            for (offset, mark) in marks(batch)?.into_iter().filter(|(at, _)| local.contains(at)) {
+                self.ledger.book().compare(offset, mark)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the replicas of a topic on the nodes that run.
+pub(super) fn running_replicas(stage: &Stage, ledger: &Ledger) -> Vec<Replica> {
+    let running = stage.fleet.processes.iter().filter(|process| process.runs());
+    let found = running.filter_map(|process| {
+        let topics = process.broker().registry().topics();
+        let partition = topics.by_id(ledger.id)?.partition(ledger.of.partition)?.lock().ok()?;
+        let leads = partition.leader().ok().map(|leader| leader.epoch());
+        Some(Replica { id: process.id, leads, offsets: partition.offsets() })
+    });
+    found.collect()
+}
+
+/// Returns the offset and the mark of each record in some batches.
+fn marks(bytes: Bytes) -> Result<Vec<(Offset, Option<Mark>)>> {
+    let mut marks = Vec::new();
+    for batch in batches(bytes) {
+        let batch = batch?;
+        batch.verify_crc()?;
+        for record in batch.records()? {
+            let record = record?;
+            marks.push((record.offset, record.value.as_deref().and_then(Mark::of)));
+        }
+    }
+    Ok(marks)
+}

@@ -1,0 +1,176 @@
+//! The ledger of a topic: the choices of its owner, and all that is known about its records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use parking_lot::{Mutex, MutexGuard};
+use protocol::ids::{Offset, PartitionIndex, TopicId, TopicPartition};
+use tokio::time::Instant;
+
+use crate::sim::history::Mark;
+
+/// The padding of every record. Equal sizes let the ledger count records instead of bytes.
+pub(super) const RECORD_BYTES: usize = 4_000;
+/// The number of records that [`Kind::Capped`] keeps. One record fewer is below its limit, even with the headers.
+pub(super) const CAPPED_RECORDS: i64 = 12;
+/// The retention of [`Kind::Brief`].
+pub(super) const BRIEFLY: Duration = Duration::from_secs(6);
+
+/// The choices of a topic's owner. All but the last begin as tiered topics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// It keeps all records.
+    Kept,
+    /// Its owner deletes records.
+    Trimmed,
+    /// It has `retention.bytes`.
+    Capped,
+    /// It has `retention.ms`.
+    Brief,
+    /// Its owner turns tiering, copying and the backup off and on.
+    Toggled,
+    /// It only has a backup, and its owner deletes records.
+    BackedUp,
+}
+
+/// The ledger of a topic with one partition. Clones share their book.
+#[derive(Clone, Debug)]
+pub(super) struct Ledger {
+    pub(super) kind: Kind,
+    pub(super) id: TopicId,
+    pub(super) of: TopicPartition,
+    /// True if it also has a transactional producer.
+    pub(super) has_transactions: bool,
+    pub(super) book: Arc<Mutex<Book>>,
+}
+
+impl Ledger {
+    pub(super) fn book(&self) -> MutexGuard<'_, Book> {
+        self.book.lock()
+    }
+
+    /// Returns the key of its remote log.
+    pub(super) fn key(&self) -> (TopicId, PartitionIndex) {
+        (self.id, self.of.partition)
+    }
+}
+
+/// The state of a record whose transaction is not known to have committed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Uncommitted {
+    /// Its producer has not asked for a commit.
+    Withheld,
+    /// Its producer has asked for a commit, and has got no confirmation.
+    InDoubt,
+}
+
+/// The facts that clients and checks have collected.
+#[derive(Debug, Default)]
+pub(super) struct Book {
+    /// The number of records that were sent.
+    sent: u32,
+    /// The number of acknowledgements.
+    pub(super) acks: u32,
+    /// The acknowledged records that the log must still have, and the times at which they were sent.
+    acknowledged: BTreeMap<Offset, (Mark, Instant)>,
+    pub(super) uncommitted: BTreeMap<Mark, Uncommitted>,
+    /// The records of all runs that have ever counted. Transaction markers have no mark.
+    uploaded: BTreeMap<Offset, Option<Mark>>,
+    /// The records that the share group has received.
+    pub(super) shared: BTreeSet<Mark>,
+    /// The offsets that readers did not get, and how. Only a log start beyond them excuses that.
+    pub(super) denied: Vec<(Offset, &'static str)>,
+    /// The highest log start so far.
+    pub(super) start: Offset,
+    /// The highest log end so far.
+    pub(super) end: Offset,
+    /// The offset before which the owner has given up all records.
+    pub(super) released: Offset,
+    /// The highest log start that DeleteRecords has confirmed.
+    pub(super) trimmed: Offset,
+    /// The number of faults that may have taken records which were visible, but not acknowledged. Readers then start over.
+    pub(super) upheavals: u32,
+}
+
+impl Book {
+    /// Returns the mark of the next record.
+    pub(super) fn next_mark(&mut self, writer: u32) -> Mark {
+        self.sent += 1;
+        Mark { writer, number: self.sent }
+    }
+
+    pub(super) fn acknowledge(&mut self, offset: Offset, mark: Mark, sent: Instant) -> Result<()> {
+        self.compare(offset, Some(mark))?;
+        self.acknowledged.insert(offset, (mark, sent));
+        self.acks += 1;
+        self.end = self.end.max(offset.next());
+        Ok(())
+    }
+
+    /// Notes a record of a run that counts.
+    pub(super) fn note_uploaded(&mut self, offset: Offset, mark: Option<Mark>) -> Result<()> {
+        self.compare(offset, mark)?;
+        self.uploaded.insert(offset, mark);
+        Ok(())
+    }
+
+    /// Checks that no other record was acknowledged or uploaded at this offset.
+    pub(super) fn compare(&self, offset: Offset, found: Option<Mark>) -> Result<()> {
+        if let Some((mark, _)) = self.acknowledged.get(&offset) {
+            ensure!(
+                found == Some(*mark),
+                "offset {offset} has {found:?}, not the acknowledged {mark}"
+            );
+        }
+        if let Some(mark) = self.uploaded.get(&offset) {
+            ensure!(found == *mark, "offset {offset} has {found:?}, not the uploaded {mark:?}");
+        }
+        Ok(())
+    }
+
+    /// Returns the records from an offset on that a reader must get.
+    pub(super) fn owed(
+        &self,
+        from: Offset,
+        is_committed_only: bool,
+    ) -> impl Iterator<Item = (Offset, Mark)> {
+        let all = self.acknowledged.range(from..).map(|(offset, (mark, _))| (*offset, *mark));
+        all.filter(move |(_, mark)| !(is_committed_only && self.uncommitted.contains_key(mark)))
+    }
+
+    /// Returns the offset after the last acknowledged record that the log still has.
+    pub(super) fn acknowledged_end(&self) -> Offset {
+        self.acknowledged.keys().next_back().map_or(self.start, |last| last.next())
+    }
+
+    /// Checks that the owner has chosen the loss of each record before the log start, and that readers have missed no other.
+    pub(super) fn settle(&mut self, kind: Kind) -> Result<()> {
+        let kept = self.acknowledged.split_off(&self.start);
+        for (offset, (_, sent)) in std::mem::replace(&mut self.acknowledged, kept) {
+            // A leader may have counted one more record, and died before anyone saw it.
+            let (age, later) = (sent.elapsed(), self.end.get() - offset.get());
+            let is_chosen = match kind {
+                Kind::Capped => later >= CAPPED_RECORDS,
+                Kind::Brief => age >= BRIEFLY,
+                _ => offset < self.released,
+            };
+            ensure!(is_chosen, "offset {offset} is lost after {age:.1?}, {later} before the end");
+        }
+        let start = self.start.max(self.released);
+        for (offset, how) in std::mem::take(&mut self.denied) {
+            ensure!(offset < start, "a reader {how} at {offset}, but the log starts at {start}");
+        }
+        Ok(())
+    }
+
+    /// Gives up the records from the end of the remote log on, because no replica has them any more.
+    pub(super) fn lose_from(&mut self, remote_end: Offset) {
+        self.acknowledged.retain(|offset, _| *offset < remote_end);
+        self.start = self.start.min(remote_end);
+        self.trimmed = self.trimmed.min(remote_end);
+        self.denied.clear();
+        self.upheavals += 1;
+    }
+}

@@ -1,0 +1,87 @@
+//! Deletions move the log start, and the sweep removes the runs that nobody needs.
+
+use protocol::ErrorCode;
+use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
+use sapwood_tests::process::wait;
+
+use super::{END, HISTORY, Tiered, await_runs};
+
+#[tokio::test]
+async fn a_trim_inside_a_run_survives_a_crash() {
+    let folder = Folder::create();
+    let mut tiered = Tiered::with_tail(&folder);
+    let mut runs = folder.runs();
+    tiered.log.run("topic trim logs -o 1001 -y");
+    tiered.crash_and_restart();
+
+    let log = &tiered.log;
+    assert_eq!((log.offset(EARLIEST), log.offset(log.time_of(1_000))), (1_001, 1_001));
+    assert_eq!(log.fetch(1_000).0, ErrorCode::OffsetOutOfRange);
+    runs.retain(|run| run.end.get() > 1_001);
+    await_runs(&folder, &runs);
+    log.assert_has(1_001..END).await;
+}
+
+#[tokio::test]
+async fn retention_takes_whole_runs_by_size_and_by_time() {
+    let folder = Folder::create();
+    let mut tiered = Tiered::with_history(&folder);
+    let runs = folder.runs();
+
+    // Without one more run, the log would be a byte below its limit.
+    let limit = runs[5..].iter().map(|run| run.bytes).sum::<u64>() + 1;
+    tiered.log.run(&format!("topic alter logs -c retention.bytes={limit}"));
+    tiered.log.await_offset(EARLIEST, runs[4].first.get());
+    await_runs(&folder, &runs[4..]);
+
+    // A new leader knows the ages only from a listing.
+    tiered.crash_and_restart();
+    let start = runs[8].first.get();
+    let age = wait::wall_ms() - tiered.log.time_of(start + 1);
+    tiered.log.run(&format!("topic alter logs -c retention.ms={age}"));
+    tiered.log.await_offset(EARLIEST, start);
+    await_runs(&folder, &runs[8..]);
+    tiered.log.assert_has(start..HISTORY).await;
+}
+
+#[tokio::test]
+async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
+    let folder = Folder::create();
+    let mut tiered = Tiered::with_tail(&folder);
+    let runs = folder.runs();
+    tiered.log.run("topic delete logs -y");
+    tiered.await_sweeps();
+    tiered.crash_and_restart();
+    assert_eq!(folder.runs(), runs);
+
+    tiered.log.run("topic undelete logs");
+    tiered.log.assert_has(0..END).await;
+    tiered.log.run("topic delete logs --purge -y");
+    await_runs(&folder, &[]);
+}
+
+#[tokio::test]
+async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_claimed() {
+    let folder = Folder::create();
+    let first = Tiered::with_history(&folder);
+    let own = folder.runs();
+    let second = Tiered::with_history(&folder);
+    let all = folder.runs();
+    assert!(all.len() > own.len() && own.iter().all(|run| all.contains(run)));
+
+    let start = own[8].first.get();
+    for tiered in [&first, &second] {
+        tiered.log.run(&format!("topic trim logs -o {start} -y"));
+    }
+    for tiered in [&first, &second] {
+        tiered.await_sweeps();
+        assert!(tiered.metric("foreign_backups") > 0);
+    }
+    assert_eq!(folder.runs(), all);
+    second.log.assert_has(start..HISTORY).await;
+
+    drop(second);
+    first.log.run("cluster backups claim -y");
+    await_runs(&folder, &own[8..]);
+    first.log.assert_has(start..HISTORY).await;
+}

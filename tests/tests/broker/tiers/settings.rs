@@ -1,0 +1,84 @@
+//! The keys that decide whether records leave the disk.
+
+use std::fs;
+
+use client::admin::{FeatureChange, UpgradeType};
+use engine::metadata::REMOTE_VERSION;
+use sapwood_tests::fixtures::tiers::{
+    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, Folder, LATEST_TIERED,
+};
+use sapwood_tests::process::{Sapwood, run_sapwood, wait};
+
+use super::log::Log;
+use super::{END, HISTORY, LIMIT, Tiered, await_runs};
+
+/// Runs a command that must fail with this text.
+#[track_caller]
+fn assert_refused(log: &Log, words: &str, text: &str) {
+    let error = run_sapwood(&log.leader.to_string(), words).expect_err(words).to_string();
+    // The error begins with the command.
+    let (_, message) = error.split_once("]: ").expect("a message");
+    assert!(message.contains(text), "{error}");
+}
+
+#[tokio::test]
+async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
+    let folder = Folder::create();
+    let tiered = Tiered::start(&folder);
+    let log = &tiered.log;
+    log.create("-p 1 -c segment.bytes=1048576 -c local.retention.ms=1h");
+    log.write(0..HISTORY);
+    let is_uploaded = || folder.runs().into_iter().find(|run| run.end.get() > 3_000);
+    wait::until("the uploads", LIMIT, is_uploaded).expect("the topic is backed up");
+    tiered.await_sweeps();
+    log.await_retention().await;
+
+    let offsets = [EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD].map(|it| log.offset(it));
+    assert_eq!(offsets, [0, -1, -1]);
+    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    log.assert_has(0..HISTORY).await;
+}
+
+#[tokio::test]
+async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
+    let folder = Folder::create();
+    let tiered = Tiered::with_tail(&folder);
+    let (log, disable) = (&tiered.log, "topic alter logs -c remote.storage.enable=false");
+    assert_refused(log, disable, "remote.log.delete.on.disable");
+    assert_refused(log, "topic alter logs -c remote.backup.enable=false", "remote.backup.enable");
+    assert_refused(log, "topic alter logs -c cleanup.policy=compact", "cleanup.policy");
+    log.assert_has(0..END).await;
+
+    log.run(&format!("{disable} -c remote.log.delete.on.disable=true"));
+    log.await_offset(EARLIEST, HISTORY);
+    await_runs(&folder, &[]);
+    log.assert_has(HISTORY..END).await;
+}
+
+/// Clients do not see the feature. But once it is enabled, level 0 is a downgrade, and so an upgrade to it is refused.
+async fn is_feature_enabled(log: &Log) -> bool {
+    let changes = [FeatureChange { name: REMOTE_VERSION.into(), level: 0 }];
+    log.client().admin().update_features(&changes, UpgradeType::Upgrade, true).await.is_err()
+}
+
+#[tokio::test]
+async fn only_a_url_enables_the_feature() {
+    let folder = Folder::create();
+    let broker = Sapwood::start_with(|properties| {
+        folder.configure(properties);
+        properties.remove("remote.store.url");
+    });
+    let mut broker = broker.expect("a broker");
+    let log = Log::at(broker.address());
+    log.create("-p 1");
+    log.write(0..512);
+    log.await_retention().await;
+    assert_refused(&log, "topic alter logs -c remote.storage.enable=true", "remote.store.url");
+    assert!(!is_feature_enabled(&log).await);
+
+    // The records from before the URL are uploaded too.
+    broker.restart_with(|properties| folder.configure(properties)).expect("the broker restarts");
+    let first_run = wait::until("a run", LIMIT, || folder.runs().first().copied());
+    assert_eq!(first_run.expect("the topic is backed up").first.get(), 0);
+    assert!(is_feature_enabled(&log).await);
+}
