@@ -103,7 +103,7 @@ impl Tier {
         self.log.end().max(begun).max(self.wanted_start)
     }
 
-    /// Returns the log start offset. Without runs, there is no history that a later local start could hide.
+    /// Returns the log start offset. A log without runs starts at its local start.
     pub(super) fn start(&self, local_start: Offset) -> Offset {
         if self.log.spans.is_empty() { local_start } else { self.log.start.min(local_start) }
     }

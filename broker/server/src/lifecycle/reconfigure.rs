@@ -127,7 +127,7 @@ fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
         || new.retention_min_ms != old.retention_min_ms
         || new.cleanup_policy.delete != old.cleanup_policy.delete
         || tail(new) != tail(old)
-        // Retention's visit also gives up a remote log that is no longer wanted.
+        // The next pass of retention also removes the remote log of a topic that has left the store.
         || new.remote_backup_enable != old.remote_backup_enable
         || new.cleanup_policy.compact != old.cleanup_policy.compact
 }

@@ -117,7 +117,7 @@ impl fmt::Display for Folder {
     }
 }
 
-/// Fails for a key outside the backups while there is no backup.
+/// Refuses all keys except those of backups, unless the folder already has a backup.
 ///
 /// A folder that is not mounted looks empty. It must not take records, which the mount would hide,
 /// nor report any as missing.

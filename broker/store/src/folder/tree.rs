@@ -24,7 +24,7 @@ const STALE_AGE: Duration = Duration::from_secs(24 * 3600);
 /// The number of attempts to create a file in a directory that others keep removing.
 const CREATE_ATTEMPTS: usize = 100;
 
-/// A directory with one file for each object. A name that begins with a dot is no object.
+/// A directory with one file for each object. Files whose names begin with a dot are not objects.
 #[derive(Debug)]
 pub(super) struct Tree {
     root: PathBuf,

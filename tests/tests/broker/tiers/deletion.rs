@@ -1,4 +1,4 @@
-//! Deletions move the log start, and the sweep removes the runs that nobody needs.
+//! Deletions move the log start, and the sweep removes the unneeded runs.
 
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};

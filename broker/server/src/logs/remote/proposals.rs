@@ -144,7 +144,7 @@ impl Partitions {
             }
             return None;
         };
-        // Taken under the lock, so that it is no older than the leadership. In another epoch, the reconciler will take over.
+        // The image is read under the lock, so that it cannot predate the leadership. In another epoch, the reconciler will take over.
         let image = self.image();
         let epoch = current_epoch(&image, &hosted, &partition)?;
         let is_awaited = partition.tier()?.is_awaited();

@@ -199,7 +199,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         });
     }
 
-    /// Removes the idle items, the queued ones that nobody wants any more, and the ready ones with an outdated value.
+    /// Removes the items that are idle, that are queued without a reader, or whose value is outdated.
     pub(super) fn expire(&mut self, now: Instant, is_outdated: impl Fn(&V) -> bool) {
         let has_expired = |item: &Item<V>| match item.stage {
             Stage::Queued => now.since(item.claimed_at) >= HOLD,
