@@ -44,6 +44,7 @@ const COMMANDS: &[&str] = &[
     "cluster moves",
     "cluster moves list",
     "cluster plan --records-per-second 100000 --record-size 1kB --retention 7d",
+    "cluster plan --records-per-second 100000 --record-size 1kB --retention 7d --store --local-retention 6h",
     "cluster quorum",
     "group config get NAME consumer.session.timeout.ms",
     "group config list NAME",

@@ -1,11 +1,14 @@
 //! `sapwood cluster plan`: computes the resources that each broker needs for a workload. docs/operating/capacity.md explains the figures.
 
+mod store;
+
 use std::io::Write;
 
 use clap::{Args, value_parser};
 use client::quantity::scaled;
 use client::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
 
+use self::store::{ASSUMPTIONS, StoreArgs};
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
@@ -69,6 +72,8 @@ pub struct Plan {
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
     partitions: Option<u32>,
     #[command(flatten)]
+    store: StoreArgs,
+    #[command(flatten)]
     output: OutputArgs,
 }
 
@@ -93,12 +98,18 @@ impl Plan {
         let mut sheet = Sheet::default();
         let cluster = self.totals(&mut sheet, brokers);
         let replicas = self.per_broker(&mut sheet, &cluster);
+        if self.store.has_store {
+            self.with_store(&mut sheet, &cluster, brokers)?;
+        }
         if sheet.steps.iter().any(|step| step.amount.value >= i64::MAX as f64) {
             return Err(Failure::usage("the workload needs more than 8 EiB")
                 .advise("check --records-per-second, --record-size and --retention"));
         }
         self.output.print(out, &sheet.listing())?;
         out.flush()?;
+        if self.store.has_store {
+            note(ASSUMPTIONS);
+        }
         let facts = Facts {
             brokers: brokers.into(),
             defaults: Some(Replication { factor: self.replicas.into(), min_in_sync: None }),
@@ -134,18 +145,9 @@ impl Plan {
         };
         let partitions = sheet.step("partitions", Unit::Count.of(partitions), arithmetic);
         let seconds = self.retention.0.as_secs_f64();
-        let segment =
-            Unit::Bytes.of(SEGMENT_BYTES.min(write.value / partitions.value * SEGMENT_SECONDS));
-        let stored = sheet.step(
-            "stored",
-            Unit::Bytes
-                .of((write.value * seconds + partitions.value * segment.value)
-                    * f64::from(replicas)),
-            format!(
-                "({write} × {seconds} s + {partitions} segments × {segment}) × {}",
-                counted(replicas.into(), "replica")
-            ),
-        );
+        let segment_bytes = SEGMENT_BYTES.min(write.value / partitions.value * SEGMENT_SECONDS);
+        let (stored, arithmetic) = self.stored(write, partitions, seconds, segment_bytes);
+        let stored = sheet.step("stored", stored, arithmetic);
         let (serving, arithmetic) = match brokers {
             1 => (1, "a single broker has no headroom for a failure".to_owned()),
             _ => (brokers - 1, format!("{brokers} brokers − 1 that has failed")),
@@ -160,6 +162,23 @@ impl Plan {
             ),
         );
         Totals { write, partitions, stored, serving, storing }
+    }
+
+    /// Returns the size of all replicas if they keep the records for this time, and its arithmetic.
+    fn stored(
+        &self,
+        write: Amount,
+        partitions: Amount,
+        seconds: f64,
+        segment_bytes: f64,
+    ) -> (Amount, String) {
+        let segment = Unit::Bytes.of(segment_bytes);
+        let one_copy = write.value * seconds + partitions.value * segment.value;
+        let copies = counted(self.replicas.into(), "replica");
+        (
+            Unit::Bytes.of(one_copy * f64::from(self.replicas)),
+            format!("({write} × {seconds} s + {partitions} segments × {segment}) × {copies}"),
+        )
     }
 
     /// Computes the figures of one broker after another has failed. Returns its number of replicas.
@@ -177,11 +196,8 @@ impl Plan {
             replicas,
             format!("{partitions} partitions × {copies} / {storing} storing ({basis} {REPLICAS_PER_BROKER})"),
         );
-        sheet.step(
-            "disk_per_broker",
-            Unit::Bytes.of(stored.value / storing.value * DISK_HEADROOM),
-            format!("{stored} / {storing} storing × {DISK_HEADROOM} headroom"),
-        );
+        let (disk, arithmetic) = totals.disk_for(stored);
+        sheet.step("disk_per_broker", disk, arithmetic);
         let inbound = sheet.step(
             "inbound_per_broker",
             Unit::Rate.of(write.value * factor / storing.value),
@@ -242,6 +258,17 @@ struct Totals {
     storing: Amount,
 }
 
+impl Totals {
+    /// Returns the disk that a broker needs for its share of these replicas, and its arithmetic.
+    fn disk_for(&self, stored: Amount) -> (Amount, String) {
+        let storing = self.storing;
+        (
+            Unit::Bytes.of(stored.value / storing.value * DISK_HEADROOM),
+            format!("{stored} / {storing} storing × {DISK_HEADROOM} headroom"),
+        )
+    }
+}
+
 /// The steps of the calculation.
 #[derive(Default)]
 struct Sheet {
@@ -287,6 +314,8 @@ enum Unit {
     Rate,
     /// Bits per second, in which network links are sold.
     Bits,
+    /// Dollars per month.
+    Dollars,
 }
 
 impl Unit {
@@ -300,6 +329,7 @@ impl Unit {
             Self::Bytes => "bytes",
             Self::Rate => "bytes/s",
             Self::Bits => "bits/s",
+            Self::Dollars => "dollars/month",
         }
     }
 }
@@ -312,6 +342,7 @@ impl std::fmt::Display for Amount {
             Unit::Rate => write!(f, "{}/s", size(self.value as u64)),
             Unit::Bits if self.value < 1e9 => write!(f, "{} Mbit/s", (self.value / 1e6).ceil()),
             Unit::Bits => write!(f, "{:.1} Gbit/s", self.value / 1e9),
+            Unit::Dollars => write!(f, "${}/month", self.value),
         }
     }
 }

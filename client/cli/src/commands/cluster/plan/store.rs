@@ -1,0 +1,115 @@
+//! The disks and the monthly price with an object store, and without one.
+
+use std::time::Duration;
+
+use clap::Args;
+
+use super::{Amount, MIB, Plan, SEGMENT_BYTES, Sheet, Totals, Unit, positive};
+use crate::args::DurationArg;
+use crate::failure::Failure;
+use crate::output::counted;
+
+const HOUR_SECONDS: f64 = 3_600.0;
+const DAY_SECONDS: f64 = 86_400.0;
+const MONTH_SECONDS: f64 = 30.0 * DAY_SECONDS;
+/// The unit in which storage is sold.
+const TB: f64 = 1e12;
+/// The default of `remote.object.bytes`.
+const RUN_BYTES: f64 = 32.0 * MIB;
+/// The default of `remote.backup.interval.ms`.
+const BACKUP_SECONDS: f64 = 60.0;
+/// The kept backups hold on to the writes of up to this time, beyond the retention.
+const KEPT_SECONDS: f64 = 2.0 * DAY_SECONDS;
+
+/// The remark below a plan with prices.
+pub(super) const ASSUMPTIONS: &str = "note: the prices are assumptions, and leave out machines and traffic\n  \
+     try: pass your own with --disk-price, --store-price and --request-price";
+
+/// The arguments for an object store.
+#[derive(Debug, Args)]
+pub(super) struct StoreArgs {
+    /// Add an object store, and compare the monthly prices with and without it
+    #[arg(long = "store")]
+    pub(super) has_store: bool,
+    /// Time for which records also stay on the disks, such as 6h [default: the retention]
+    #[arg(long, value_name = "TIME", requires = "has_store")]
+    local_retention: Option<DurationArg>,
+    /// Assumed price of a TB of disk for a month
+    #[arg(long, value_name = "DOLLARS", default_value = "80", value_parser = positive, requires = "has_store")]
+    disk_price: f64,
+    /// Assumed price of a TB in the store for a month
+    #[arg(long, value_name = "DOLLARS", default_value = "23", value_parser = positive, requires = "has_store")]
+    store_price: f64,
+    /// Assumed price of a million requests that write or list
+    #[arg(long, value_name = "DOLLARS", default_value = "5", value_parser = positive, requires = "has_store")]
+    request_price: f64,
+}
+
+impl Plan {
+    /// Computes the figures with a store, and the prices of both ways.
+    pub(super) fn with_store(
+        &self,
+        sheet: &mut Sheet,
+        totals: &Totals,
+        brokers: u16,
+    ) -> Result<(), Failure> {
+        let StoreArgs { disk_price, store_price, request_price, .. } = self.store;
+        let tail = self.store.local_retention.as_ref().map(|tail| tail.0);
+        if tail.is_some_and(|tail| tail > self.retention.0) {
+            return Err(Failure::usage("the local retention is longer than the retention")
+                .advise("lower --local-retention, or leave it out"));
+        }
+        let (whole_disk, _) = totals.disk_for(totals.stored);
+        let disk = tail.map_or(whole_disk, |tail| self.tail_disk(sheet, totals, tail));
+        let (write, seconds) = (totals.write, self.retention.0.as_secs_f64());
+        let remote = sheet.step(
+            "stored_remotely",
+            Unit::Bytes.of(write.value * (seconds + KEPT_SECONDS)),
+            format!("{write} × ({seconds} s + {KEPT_SECONDS} s that backups keep)"),
+        );
+        let requests = requests(sheet, totals, brokers, tail);
+        let price_of = |disk: Amount| disk.value * f64::from(brokers) / TB * disk_price;
+        let each = format!("{} × ${disk_price}/TB", counted(brokers.into(), "broker"));
+        sheet.step(
+            "price_without_store",
+            Unit::Dollars.of(price_of(whole_disk)),
+            format!("{whole_disk} × {each} (an assumed price)"),
+        );
+        sheet.step(
+            "price_with_store",
+            Unit::Dollars.of(price_of(disk) + remote.value / TB * store_price + requests.value / 1e6 * request_price),
+            format!("{disk} × {each} + {remote} × ${store_price}/TB + {requests} × ${request_price}/million (assumed prices)"),
+        );
+        Ok(())
+    }
+
+    /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the tail.
+    fn tail_disk(&self, sheet: &mut Sheet, totals: &Totals, tail: Duration) -> Amount {
+        let seconds = tail.as_secs_f64();
+        let segment_bytes = totals.write.value / totals.partitions.value * seconds / 4.0;
+        let (stored, arithmetic) =
+            self.stored(totals.write, totals.partitions, seconds, segment_bytes.min(SEGMENT_BYTES));
+        let stored = sheet.step("stored_locally", stored, arithmetic);
+        let (disk, arithmetic) = totals.disk_for(stored);
+        sheet.step("disk_per_broker_with_store", disk, arithmetic)
+    }
+}
+
+/// Computes the requests of a month that write or list. Reads cost far less, and consumers that keep up cause none.
+fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Duration>) -> Amount {
+    let Totals { write, partitions, .. } = *totals;
+    let rate = write.value / partitions.value;
+    // A run is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
+    let due = (RUN_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
+    let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
+    let runs = Unit::Count.of(partitions.value * MONTH_SECONDS / due);
+    // In each round, every broker uploads its newest records and lists the backups, and one writes the backup.
+    let per_round = 2.0 * f64::from(brokers) + 1.0;
+    let backups =
+        Unit::Count.of(MONTH_SECONDS * (per_round / BACKUP_SECONDS + write.value / RUN_BYTES));
+    sheet.step(
+        "store_requests",
+        Unit::Count.of(runs.value + backups.value),
+        format!("{runs} runs + {backups} for backups, in 30 days"),
+    )
+}
