@@ -115,7 +115,11 @@ fn dashboard() -> Value {
 /// The expressions of the dashboard, with variables that match everything.
 fn expressions(dashboard: &Value) -> Vec<String> {
     let panels = dashboard["panels"].as_array().expect("panels").iter();
-    let targets = panels.flat_map(|panel| panel["targets"].as_array().cloned().unwrap_or_default());
+    // A collapsed row contains its panels.
+    let nested = panels.clone().filter_map(|row| row["panels"].as_array()).flatten();
+    let targets = panels
+        .chain(nested)
+        .flat_map(|panel| panel["targets"].as_array().cloned().unwrap_or_default());
     let chosen = |target: Value| with_all_chosen(target["expr"].as_str().expect("an expression"));
     targets.map(chosen).collect()
 }
