@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use protocol::extension::StoreState;
 use serde::{Deserialize, Serialize};
 use server::Broker;
 use server::logs::dirs::space::space;
@@ -98,6 +99,36 @@ pub(crate) struct Usage {
     pub(crate) topics: BTreeMap<String, TopicUsage>,
     /// The topics and partitions in which a transaction hangs.
     pub(crate) hanging: Vec<(String, i32)>,
+    /// `None` without an object store.
+    pub(crate) store: Option<Store>,
+}
+
+/// The state of the broker's object store.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) struct Store(#[serde(with = "StoreFields")] StoreState);
+
+/// The JSON form of a [`StoreState`].
+#[derive(Deserialize, Serialize)]
+#[serde(remote = "StoreState")]
+struct StoreFields {
+    #[serde(default)]
+    is_read_only: bool,
+    #[serde(default)]
+    is_confirmed: bool,
+    #[serde(default)]
+    foreign_backups: i64,
+    #[serde(default)]
+    backup_age_ms: Option<i64>,
+    #[serde(default)]
+    backup_interval_ms: i64,
+    #[serde(default)]
+    local_bytes: i64,
+    #[serde(default)]
+    remote_bytes: i64,
+    #[serde(default)]
+    lag_bytes: i64,
+    #[serde(default)]
+    partitions_behind: i64,
 }
 
 /// The usage of a log dir.
@@ -170,7 +201,13 @@ impl Usage {
             disks: paths.zip(disks).collect(),
             topics,
             hanging: hanging.take(HANGING_MAX).collect(),
+            store: broker.describe_store().map(Store),
         }
+    }
+
+    /// Returns the state of the object store, if the broker has one.
+    pub(crate) fn store_state(&self) -> Option<&StoreState> {
+        self.store.as_ref().map(|store| &store.0)
     }
 }
 

@@ -10,6 +10,7 @@ mod disk;
 mod listener;
 mod load;
 mod replication;
+mod store;
 
 pub use certificate::Certificate;
 pub use clock::Clock;
@@ -18,6 +19,7 @@ pub use listener::{Advertised, Listener};
 pub use load::Load;
 pub use load::REPLICAS_PER_BROKER;
 pub use replication::{Replication, Topic};
+pub use store::Store;
 
 /// The facts that a caller knows. An empty field causes no warning.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +42,8 @@ pub struct Facts {
     pub disks: Vec<Disk>,
     /// The number of replicas on each broker.
     pub loads: Vec<Load>,
+    /// The object store of each broker.
+    pub stores: Vec<Store>,
 }
 
 impl Facts {
@@ -55,6 +59,7 @@ impl Facts {
             warnings.extend(self.defaults.and_then(replication::of_defaults));
         }
         warnings.extend(self.loads.iter().filter_map(Load::warning));
+        warnings.extend(store::of_cluster(&self.stores));
         warnings.sort_by_key(|warning| !warning.is_critical);
         warnings
     }

@@ -10,6 +10,7 @@ mod clients;
 mod codec;
 mod pipelines;
 mod queue;
+mod store;
 mod tail;
 mod trash;
 mod trim;
@@ -31,6 +32,7 @@ pub use self::pipelines::{
     ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
 };
 pub use self::queue::{DescribeQueues, Queue};
+pub use self::store::{DescribeStore, DescribeUploads, PartitionUploads, ProbeStore, StoreState};
 pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
@@ -66,6 +68,9 @@ macro_rules! with_extensions {
             DescribePipelines = 10_119 => Pipelines;
             ListBackups = 10_120 => Vec<ListedBackup>;
             ClaimBackups = 10_121 => ();
+            DescribeUploads = 10_122 => Vec<PartitionUploads>;
+            DescribeStore = 10_123 => Option<StoreState>;
+            ProbeStore = 10_124 => Vec<String>;
         }
     };
 }

@@ -82,6 +82,9 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::DescribePipelines, &[field("topics", array(STRING))]),
     (ApiKey::ListBackups, &[]),
     (ApiKey::ClaimBackups, &[field("keys", array(STRING)), field("begins_again", BYTE)]),
+    (ApiKey::DescribeUploads, &[field("topics", array(STRING))]),
+    (ApiKey::DescribeStore, &[]),
+    (ApiKey::ProbeStore, &[]),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

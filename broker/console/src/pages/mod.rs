@@ -38,6 +38,7 @@ mod search_bar;
 mod search_stream;
 mod send;
 mod settings;
+mod store;
 mod stretches;
 mod tail;
 mod topic;

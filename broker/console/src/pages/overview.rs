@@ -11,7 +11,7 @@ use super::topics::TopicRow;
 use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
 use super::words::count;
-use super::{brokers, chart, controls, findings, numbers, topics, warnings};
+use super::{brokers, chart, controls, findings, numbers, store, topics, warnings};
 use crate::history::{Rates, Track};
 use crate::lag::{self, GroupLag};
 use crate::observer::{Question, answers};
@@ -49,6 +49,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
         (chart::load(&history))
         h2 { "Brokers" }
         (brokers::table(&snapshot))
+        (store::of_cluster(&snapshot))
         h2 { "Busiest topics" }
         (snapshot.work(broker, || busiest(&listed)))
         h2 { "Groups with the most lag" }

@@ -18,7 +18,7 @@ use super::controls::tabs;
 use super::layout::{is_for_reader, scrolling_table};
 use super::widgets::{tile, title};
 use super::words::NONE_FOUND;
-use super::{clients, groups, numbers, records, topic_changes, words};
+use super::{clients, groups, numbers, records, store, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
 use crate::observer::{ANSWER_WAIT, PeerResponse, Question, query_all};
@@ -48,6 +48,7 @@ pub(super) async fn page(
     ))
     .await;
     let clients = clients::of_topic(&inquiry, Some(&name)).await;
+    let uploads = Box::pin(store::of_topic(&context.broker, &inquiry, &name)).await;
     let last_write_ms = context.console.pipelines(ANSWER_WAIT).await.last_write_ms(&name);
     let content = html! {
         (heading(&name, "Overview"))
@@ -59,6 +60,7 @@ pub(super) async fn page(
         h2 { "Partitions" }
         (partitions(&topic, &extents, &sizes))
         div.actions { (topic_changes::partition_forms(&context, &topic)) }
+        (uploads)
         h2 { "Consumer groups" }
         @if readers.is_empty() && !inquiry.is_complete() {
             p.quiet { (NONE_FOUND) }

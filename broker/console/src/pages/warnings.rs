@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::warnings::{
-    Advertised, Certificate, Clock, Disk, Facts, Listener, Load, Replication, Topic, Warning,
+    Advertised, Certificate, Clock, Disk, Facts, Listener, Load, Replication, Store, Topic, Warning,
 };
 use engine::metadata::ConfigValues;
 use maud::{Markup, html};
@@ -83,6 +83,8 @@ fn add_report(facts: &mut Facts, member: &Member, report: &Report, now_seconds: 
     if report.is_clock_wrong {
         facts.clocks.push(Clock { broker, ahead_ms: report.clock_ahead_ms });
     }
+    let store = report.usage.as_ref().map(|it| Store { broker, state: it.store_state().cloned() });
+    facts.stores.extend(store);
     facts.certificates.extend(report.certificates.iter().map(|(listener, expiry)| Certificate {
         owner: format!("listener {listener} of broker {broker}"),
         remaining: Duration::from_secs(expiry.saturating_sub(now_seconds).try_into().unwrap_or(0)),

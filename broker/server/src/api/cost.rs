@@ -70,8 +70,10 @@ impl Growth {
             | ApiKey::DescribeQuotaUsage
             | ApiKey::DescribeSegments
             | ApiKey::DescribeShareGroupOffsets
+            | ApiKey::DescribeStore
             | ApiKey::DescribeTopicPartitions
             | ApiKey::DescribeTransactions
+            | ApiKey::DescribeUploads
             | ApiKey::DescribeUserScramCredentials
             | ApiKey::ListBackups
             | ApiKey::ListClients

@@ -8,11 +8,15 @@
 //! | `round` | taking one backup |
 //! | `sweep` | finding and deleting garbage |
 //! | `admin` | the requests of operators |
+//! | `state` | the state of the store, for `sapwood doctor` and the console |
+//! | `probe` | the test object of `sapwood doctor` |
 
 pub(crate) mod admin;
 mod listing;
 mod planner;
+pub(crate) mod probe;
 mod round;
+mod state;
 mod sweep;
 mod watch;
 
@@ -49,8 +53,7 @@ pub(crate) struct Backups {
 impl Broker {
     /// Adds the metrics of backups to a page.
     pub fn observe_backups(&self, page: &mut Page) {
-        let current_at = *self.backups.current_at.lock();
-        let age_ms = current_at.map_or(0, |at| self.date().get().saturating_sub(at.get()).max(0));
+        let age_ms = self.backup_age_ms().unwrap_or(0);
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
         page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
         let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_own());

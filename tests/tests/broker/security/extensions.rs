@@ -98,6 +98,7 @@ fn each_extension_is_refused_without_its_permission_and_is_counted_under_its_own
             ApiKey::ListClients
             | ApiKey::DescribeBacklogs
             | ApiKey::DescribePipelines
+            | ApiKey::DescribeUploads
             | ApiKey::ListDeletedTopics
             | ApiKey::PurgeDeletedTopics
             | ApiKey::PredictTrim => 0,

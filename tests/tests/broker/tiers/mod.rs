@@ -4,6 +4,7 @@ mod deletion;
 mod faults;
 mod log;
 mod reading;
+mod reports;
 mod requests;
 mod settings;
 

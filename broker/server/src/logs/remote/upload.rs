@@ -11,6 +11,7 @@ mod backoff;
 mod listings;
 mod progress;
 mod queue;
+mod report;
 mod transfer;
 
 use std::sync::Arc;

@@ -7,7 +7,7 @@ use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
 use super::finding::{Finding, PASSED, RIGHTS, Verdict};
-use super::{disks, pipelines, queues, risks, transactions};
+use super::{disks, pipelines, queues, risks, store, transactions};
 use crate::commands::cluster::cause::Cause;
 use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
@@ -47,6 +47,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     }
     findings.extend(checks::of_nodes(&survey).into_iter().map(finding));
     findings.extend(disks::all(&admin, &survey).await);
+    findings.extend(Box::pin(store::all(&admin, &survey)).await);
     match checks::of_partitions(&admin, &survey).await {
         Ok(checks) => findings.extend(checks.into_iter().map(finding)),
         Err(error) => findings.push(Finding::failed("health", &error)),

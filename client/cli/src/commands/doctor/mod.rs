@@ -1,8 +1,8 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
 //! It checks this machine's limits and disk, the host names, ports and protocol of the given brokers, the advertised addresses, the
-//! health of the cluster and of its pipelines, the rules of [`client::warnings`], hanging transactions, and share groups. It prints the cause of an outage first, then
-//! the other problems, the warnings, and the checks that passed.
+//! health of the cluster and of its pipelines, the rules of [`client::warnings`], the object store, hanging transactions, and share
+//! groups. It prints the cause of an outage first, then the other problems, the warnings, and the checks that passed.
 
 mod cluster;
 mod disks;
@@ -13,6 +13,7 @@ mod pipelines;
 mod queues;
 mod report;
 mod risks;
+mod store;
 mod transactions;
 
 use std::cmp::Reverse;

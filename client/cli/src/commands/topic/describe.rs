@@ -10,7 +10,7 @@ use client::health::Replicas;
 use protocol::extension::DescribePipelines;
 use protocol::ids::TopicPartition;
 
-use super::{Selection, facts, with_nearest};
+use super::{Selection, facts, uploads, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
 use crate::commands::verdict::Collected;
@@ -110,7 +110,11 @@ impl Describe {
             return Ok(page);
         }
         if !self.configs {
-            page = page.part("partitions", self.partitions(admin, topic, outcome).await?);
+            let (partitions, uploaded) = tokio::join!(
+                self.partitions(admin, topic, outcome),
+                Box::pin(uploads::of_topic(admin, topic))
+            );
+            page = uploads::add_to(page.part("partitions", partitions?), topic, &uploaded);
         }
         if !self.partitions {
             let all = configs::of(admin, Resource::Topic(topic.name.to_string())).await?;

@@ -22,6 +22,7 @@ mod remaining;
 pub(super) mod replicas;
 mod selection;
 mod trim;
+mod uploads;
 mod usage;
 
 use std::io::Write;

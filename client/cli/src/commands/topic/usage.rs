@@ -1,13 +1,15 @@
-//! `sapwood topic usage`: shows the disk usage of topics.
+//! `sapwood topic usage`: shows the space that topics take on the disks and in the object store.
 
 use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
-use protocol::ids::TopicName;
+use protocol::extension::PartitionUploads;
+use protocol::ids::{NodeId, TopicName};
 use regex::Regex;
 
 use super::facts::{self, Replica};
+use super::uploads;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
@@ -27,11 +29,16 @@ pub struct Usage {
     brokers: BrokerArgs,
 }
 
+/// The number of columns at the end of each table that only a cluster with an object store has.
+const STORE_COLUMNS: usize = 3;
 const TOPICS: &[Column] = &[
     Column::text("topic"),
     Column::number("replicas"),
     Column::number("size_bytes").essential(),
     Column::number("largest_bytes").titled("largest replica"),
+    Column::text("backed_up"),
+    Column::number("remote_bytes").essential(),
+    Column::number("upload_lag_bytes"),
 ];
 const PARTITIONS: &[Column] = &[
     Column::text("topic"),
@@ -40,43 +47,61 @@ const PARTITIONS: &[Column] = &[
     Column::number("size_bytes").essential(),
     Column::number("offset_lag"),
     Column::text("log_dir").wide(),
+    Column::text("backed_up"),
+    Column::number("remote_bytes").essential(),
+    Column::number("upload_lag_bytes"),
 ];
 
 impl Usage {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut outcome = Outcome::default();
         let is_selected = |name: &TopicName| self.pattern.as_ref().is_none_or(|p| p.is_match(name));
-        let mut replicas = facts::replicas(&self.brokers.admin()?, &mut outcome).await?;
+        let admin = self.brokers.admin()?;
+        let mut replicas = facts::replicas(&admin, &mut outcome).await?;
+        let uploaded = Box::pin(uploads::of_all(&admin, &mut outcome)).await;
         replicas.retain(|replica| is_selected(&replica.on_disk.partition.topic));
         replicas.sort_by(|a, b| {
             a.on_disk.partition.cmp(&b.on_disk.partition).then(a.broker.cmp(&b.broker))
         });
         let listing = match self.partitions {
-            true => by_partition(&replicas),
-            false => by_topic(&replicas),
+            true => by_partition(&replicas, &uploaded),
+            false => by_topic(&replicas, uploaded),
         };
         self.output.print(out, &listing)?;
         outcome.done()
     }
 }
 
-fn by_partition(replicas: &[Replica]) -> Listing {
-    let mut listing = Listing::new(PARTITIONS);
+fn columns(all: &'static [Column], has_store: bool) -> &'static [Column] {
+    if has_store { all } else { &all[..all.len() - STORE_COLUMNS] }
+}
+
+/// Lists the replicas. The row of a leader also shows the store.
+fn by_partition(replicas: &[Replica], uploaded: &[(NodeId, PartitionUploads)]) -> Listing {
+    let columns = columns(PARTITIONS, !uploaded.is_empty());
+    let mut led = BTreeMap::new();
+    for (leader, it) in uploaded {
+        led.insert((it.topic.as_str(), it.partition, *leader), std::slice::from_ref(it));
+    }
+    let mut listing = Listing::new(columns);
     for Replica { broker, dir, on_disk } in replicas {
-        listing.row([
+        let key = (on_disk.partition.topic.as_str(), on_disk.partition.partition.get(), *broker);
+        let store = uploads::totals(led.get(&key).copied().unwrap_or_default());
+        let row: [Cell; 6] = [
             (&on_disk.partition.topic).into(),
             on_disk.partition.partition.into(),
             (*broker).into(),
             Cell::bytes(Some(on_disk.size_bytes)),
             on_disk.offset_lag.into(),
             dir.as_str().into(),
-        ]);
+        ];
+        listing.row(row.into_iter().chain(store).take(columns.len()));
     }
     listing
 }
 
 /// Lists topics by descending size, since users look for the largest topics when a disk is full.
-fn by_topic(replicas: &[Replica]) -> Listing {
+fn by_topic(replicas: &[Replica], uploaded: Vec<(NodeId, PartitionUploads)>) -> Listing {
     #[derive(Default)]
     struct Sum {
         replicas: usize,
@@ -92,14 +117,21 @@ fn by_topic(replicas: &[Replica]) -> Listing {
     }
     let mut sums: Vec<(&TopicName, Sum)> = sums.into_iter().collect();
     sums.sort_by_key(|(name, sum)| (std::cmp::Reverse(sum.bytes), *name));
-    let mut listing = Listing::new(TOPICS);
+    let columns = columns(TOPICS, !uploaded.is_empty());
+    let mut partitions: BTreeMap<String, Vec<PartitionUploads>> = BTreeMap::new();
+    for (_, it) in uploaded {
+        partitions.entry(it.topic.clone()).or_default().push(it);
+    }
+    let mut listing = Listing::new(columns);
     for (name, sum) in sums {
-        listing.row([
+        let store = uploads::totals(&partitions.remove(name.as_str()).unwrap_or_default());
+        let row: [Cell; 4] = [
             name.into(),
             sum.replicas.into(),
             Cell::bytes(Some(sum.bytes)),
             Cell::bytes(Some(sum.largest)),
-        ]);
+        ];
+        listing.row(row.into_iter().chain(store).take(columns.len()));
     }
     listing
 }

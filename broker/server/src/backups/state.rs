@@ -1,0 +1,38 @@
+//! The state of the store, for `sapwood doctor` and the console.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+
+use protocol::extension::StoreState;
+
+use super::bucket_of;
+use crate::Broker;
+
+/// The number of full runs that may wait in a partition whose uploads keep up.
+const WAITING_RUNS_MAX: i64 = 2;
+
+impl Broker {
+    /// Describes this broker's store, if it has one. Blocks, but sends no request to the store.
+    pub fn describe_store(&self) -> Option<StoreState> {
+        let (bucket, config) = (bucket_of(self)?, self.config());
+        let led = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
+        let lag_max = WAITING_RUNS_MAX * config.remote.object_bytes as i64;
+        Some(StoreState {
+            is_read_only: bucket.check_writable().is_err(),
+            is_confirmed: bucket.is_own(),
+            foreign_backups: self.backups.foreign.load(Ordering::Relaxed) as i64,
+            backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_own()),
+            backup_interval_ms: config.remote.backup_interval.as_millis() as i64,
+            local_bytes: led.iter().map(|it| it.local_bytes).sum(),
+            remote_bytes: led.iter().filter_map(|it| it.remote_bytes).sum(),
+            lag_bytes: led.iter().map(|it| it.lag_bytes).sum(),
+            partitions_behind: led.iter().filter(|it| it.lag_bytes > lag_max).count() as i64,
+        })
+    }
+
+    /// Returns the age of the newest backup, if this broker is the planner.
+    pub(super) fn backup_age_ms(&self) -> Option<i64> {
+        let current_at = *self.backups.current_at.lock();
+        current_at.map(|at| self.date().get().saturating_sub(at.get()).max(0))
+    }
+}

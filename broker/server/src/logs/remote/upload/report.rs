@@ -1,0 +1,69 @@
+//! The state of the uploads, for users.
+
+use std::collections::BTreeSet;
+
+use config::TopicConfig;
+use protocol::extension::PartitionUploads;
+
+use super::is_uploaded;
+use crate::logs::Partitions;
+use crate::logs::hosted::HostedPartition;
+
+impl Partitions {
+    /// Describes the partitions that this broker leads in the named topics, or in all if none is named. Blocks, but sends no request to
+    /// the store.
+    pub(crate) fn describe_uploads(
+        &self,
+        named: &BTreeSet<String>,
+        may_describe: impl Fn(&str) -> bool,
+    ) -> Vec<PartitionUploads> {
+        let Some(remote) = &self.remote else { return Vec::new() };
+        let is_writable = remote.bucket.check_writable().is_ok();
+        let topics = self.registry.topics();
+        let wanted = match named.is_empty() {
+            true => Vec::from_iter(topics.all()),
+            false => Vec::from_iter(named.iter().filter_map(|name| topics.by_name(name))),
+        };
+        let mut described = Vec::new();
+        for topic in wanted {
+            if !topic.name.is_internal() && may_describe(topic.name.as_str()) {
+                let (config, hosted) = (topic.config(), topic.partitions.iter().flatten());
+                described.extend(hosted.filter_map(|it| self.uploads_of(it, &config, is_writable)));
+            }
+        }
+        described
+    }
+
+    fn uploads_of(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+        is_writable: bool,
+    ) -> Option<PartitionUploads> {
+        let partition = self.observe(hosted).filter(|it| it.leader().is_ok())?;
+        let is_backed_up = is_writable && is_uploaded(&hosted.id.topic, config);
+        let (local_bytes, lag_bytes) = (partition.log().size_bytes(), hosted.upload_lag_bytes());
+        let tier = partition.tier().filter(|tier| !tier.log().spans.is_empty());
+        let remote_bytes = match tier {
+            None => Some(0),
+            Some(tier) if tier.is_listed() => {
+                Some(tier.runs().iter().map(|run| run.bytes).sum::<u64>())
+            }
+            // A leader never lists the runs of a log that is all local. They have about the records that do not wait.
+            Some(_) if is_backed_up && !partition.has_history() => {
+                Some(local_bytes.saturating_sub(lag_bytes))
+            }
+            Some(_) => None,
+        };
+        Some(PartitionUploads {
+            topic: hosted.id.topic.to_string(),
+            partition: hosted.id.partition.get(),
+            is_backed_up,
+            local_start: partition.offsets().local_start.get(),
+            remote_end: tier.map(|tier| tier.log().end().get()),
+            local_bytes: local_bytes as i64,
+            remote_bytes: remote_bytes.map(|bytes| bytes as i64),
+            lag_bytes: lag_bytes as i64,
+        })
+    }
+}
