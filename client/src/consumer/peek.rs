@@ -64,18 +64,25 @@ impl Peek {
     }
 
     /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
-    /// Returns `None` if the offset is outside the log.
+    /// Returns `None` if the offset is outside the log, and a retriable error while a quota or a slow object store withholds the batch.
     #[boxed]
     pub async fn batch_header(
         cluster: &Cluster,
         of: &TopicPartition,
         at: Offset,
     ) -> Result<Option<BatchHeader>, Error> {
-        match fetch(cluster, of, at, 1, Isolation::ReadUncommitted, Duration::ZERO).await {
-            Ok((data, _)) => Ok(data.records.and_then(|records| BatchHeader::read(&records).ok())),
-            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Ok(None),
-            Err(error) => Err(error),
+        let (data, _) =
+            match fetch(cluster, of, at, 1, Isolation::ReadUncommitted, Duration::ZERO).await {
+                Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Ok(None),
+                fetched => fetched?,
+            };
+        let records = data.records.unwrap_or_default();
+        if records.is_empty() && at.get() < data.high_watermark {
+            let (doing, why) =
+                (format!("read offset {at} of {of}"), "a quota or the object store delays it");
+            return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(why)));
         }
+        Ok(BatchHeader::read(&records).ok())
     }
 
     /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so that the caller can make room for it.
