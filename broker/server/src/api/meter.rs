@@ -16,6 +16,7 @@ use crate::Broker;
 use crate::access::audit_writer;
 use crate::access::client_quotas::AppliedQuota;
 use crate::access::clients::Activity;
+use crate::logs::searches::Bill;
 use crate::peers::is_client_id_of_peer;
 use crate::scheduling::Tenant;
 use crate::scheduling::work_queue::WorkQueue;
@@ -47,6 +48,12 @@ impl Payer {
             result
         };
         queue.run(&self.tenant, metered).await
+    }
+
+    /// Returns the means to charge the jobs of a search to `request_percentage`.
+    pub(super) fn bill(&self) -> Option<Bill> {
+        let meter = self.meter.clone()?;
+        Some(Arc::new(move |took: Duration| meter.charge_duration(took)))
     }
 
     /// See [`Meter::why_full`].
@@ -115,9 +122,12 @@ impl Meter {
 
     /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members can show that they are alive.
     pub(super) fn charge_time(&self) {
-        let took = self.broker.platform.clock.instant().since(self.arrived_at).as_micros();
-        let key = QuotaKey::RequestTime;
-        self.charge(key, self.client_quota(key), usize::try_from(took).unwrap_or(usize::MAX));
+        self.charge_duration(self.broker.platform.clock.instant().since(self.arrived_at));
+    }
+
+    fn charge_duration(&self, took: Duration) {
+        let (key, micros) = (QuotaKey::RequestTime, took.as_micros());
+        self.charge(key, self.client_quota(key), usize::try_from(micros).unwrap_or(usize::MAX));
     }
 
     fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {

@@ -4,6 +4,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use engine::partition::RemotePlan;
 use protocol::ErrorCode;
@@ -28,7 +29,11 @@ pub(crate) struct Search<'a> {
     pub(crate) tenant: &'a Tenant,
     /// The queue for the work that blocks or decompresses.
     pub(crate) queue: &'a WorkQueue,
+    pub(crate) bill: Option<Bill>,
 }
+
+/// Charges the time of a job to the client that has caused it.
+pub(crate) type Bill = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// The place at which a search continues.
 enum Place {
@@ -94,7 +99,7 @@ impl Search<'_> {
         mut plan: RemotePlan,
         time: TimestampMs,
     ) -> Result<ControlFlow<FoundTimestamp, Offset>, ErrorCode> {
-        let Self { partitions, hosted, tenant, queue } = *self;
+        let Self { partitions, hosted, tenant, .. } = *self;
         let indexed = reads::cache_for(partitions, hosted, &plan).and_then(|(cache, name)| {
             Ok((cache.first_reaching(tenant, &name, &plan, time)?, name.run.end))
         });
@@ -108,7 +113,7 @@ impl Search<'_> {
             let read = reads::remote(partitions, tenant, hosted, &plan);
             let Some(chunk) = or_wait(read).await? else { continue };
             let from = std::mem::replace(&mut plan.from, chunk.end().unwrap_or(end));
-            let found = queue.run(tenant, move || first_in(&chunk, from, time)).await;
+            let found = self.run(move || first_in(&chunk, from, time)).await;
             if let Some(found) = found.map_err(|error| self.failed(&error))? {
                 return Ok(ControlFlow::Break(found));
             }
@@ -117,7 +122,21 @@ impl Search<'_> {
     }
 
     async fn in_segments(&self, search: TimestampSearch) -> Found {
-        self.queue.run(self.tenant, move || search.run()).await.map_err(|error| self.failed(&error))
+        self.run(move || search.run()).await.map_err(|error| self.failed(&error))
+    }
+
+    /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the client disconnects.
+    async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
+        let (bill, clock) = (self.bill.clone(), self.partitions.services.platform.clock);
+        let billed = move || {
+            let began = clock.instant();
+            let result = job();
+            if let Some(bill) = bill {
+                bill(clock.instant().since(began));
+            }
+            result
+        };
+        self.queue.run(self.tenant, billed).await
     }
 
     fn failed(&self, error: &dyn std::error::Error) -> ErrorCode {

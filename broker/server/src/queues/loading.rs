@@ -117,8 +117,13 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
             drop(search);
             let account = share.account();
             let (partitions, queue) = (&broker.partitions, &broker.records.searches);
-            let search =
-                Search { partitions, hosted: &share.hosted, tenant: account.tenant(), queue };
+            let search = Search {
+                partitions,
+                hosted: &share.hosted,
+                tenant: account.tenant(),
+                queue,
+                bill: None,
+            };
             let limit = broker.config().remote.list_offsets_timeout;
             let found = timeout(limit, Box::pin(search.first_at(since))).await;
             found.unwrap_or(Err(ErrorCode::RequestTimedOut))?.map(|found| found.offset)

@@ -1,6 +1,7 @@
 //! Expensive work is charged to the client that causes it, and does not hold up others.
 
 use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
@@ -9,6 +10,7 @@ use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::messages::{FetchRequest, ListOffsetsRequest, ProduceRequest, TopicName};
 use sapwood_tests::fixtures::logins::add_logins;
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, list_offset};
 use sapwood_tests::process::{Sapwood, forget_peak_bytes, peak_bytes, run_sapwood, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::raw_producer::write;
@@ -61,6 +63,15 @@ fn fetch_last(client: &mut RawClient) -> i32 {
     response.throttle_time_ms
 }
 
+fn search_for_youngest() -> ListOffsetsRequest {
+    let partition =
+        ListOffsetsPartition::default().with_timestamp(-3).with_current_leader_epoch(-1);
+    let topic = ListOffsetsTopic::default()
+        .with_name(TopicName("large".into()))
+        .with_partitions(vec![partition]);
+    ListOffsetsRequest::default().with_topics(vec![topic])
+}
+
 #[test]
 fn an_old_consumer_pays_for_the_whole_batch_of_its_record() {
     let (broker, _) = start();
@@ -70,12 +81,7 @@ fn an_old_consumer_pays_for_the_whole_batch_of_its_record() {
 
 #[test]
 fn the_time_in_every_work_queue_counts_toward_the_request_quota() {
-    let partition =
-        ListOffsetsPartition::default().with_timestamp(-3).with_current_leader_epoch(-1);
-    let topic = ListOffsetsTopic::default()
-        .with_name(TopicName("large".into()))
-        .with_partitions(vec![partition]);
-    let search = ListOffsetsRequest::default().with_topics(vec![topic]);
+    let search = search_for_youngest();
     let (broker, _) = start();
     run(&broker, "topic create gzipped -p 1 -c compression.type=gzip");
     let recompressed = batch_of("gzipped", RECORDS);
@@ -103,6 +109,28 @@ fn the_time_in_every_work_queue_counts_toward_the_request_quota() {
         (0..3).for_each(|_| job(&mut client));
         assert!(began.elapsed().as_secs() >= 1, "{name} is not throttled");
     }
+}
+
+#[test]
+fn a_search_in_the_store_counts_toward_the_request_quota() {
+    let folder = Folder::create();
+    let broker = Sapwood::start_with(|properties| folder.configure(properties)).expect("a broker");
+    run(&broker, "topic create large -p 1 -c remote.storage.enable=true -c local.retention.ms=1");
+    let mut client = RawClient::connect(broker.address());
+    assert!(write(&mut client, 9, &batch_of("large", RECORDS)).is_none());
+    let local_start = || list_offset(broker.address(), ("large", 0), EARLIEST_LOCAL);
+    let is_remote = || (local_start() == RECORDS).then_some(());
+    wait::until("the offload", Duration::from_secs(60), is_remote).expect("in time");
+
+    // The quota allows 2 ms of work a second.
+    run(&broker, "quota set --client raw --request-time 0.2");
+    let began = wait::now();
+    let is_throttled = |_| {
+        let response = client.call(7, &search_for_youngest());
+        assert_eq!(response.topics[0].partitions[0].offset, RECORDS - 1);
+        began.elapsed().as_secs() >= 1
+    };
+    assert!((0..5).any(is_throttled), "the searches are not throttled");
 }
 
 #[test]

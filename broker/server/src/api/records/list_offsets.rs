@@ -30,7 +30,6 @@ use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::Key;
 use crate::logs::searches::Search;
-use crate::scheduling::Tenant;
 
 /// The number of histories that one request searches at a time.
 const SEARCHES_MAX: usize = 32;
@@ -51,7 +50,7 @@ impl Api for ListOffsetsRequest {
         }
         let account = Payer::new(&call, Meter::of(&call));
         Stage::waiting(async move {
-            let searched = Box::pin(search_histories(&broker, &account.tenant, &request)).await;
+            let searched = Box::pin(search_histories(&broker, &account, &request)).await;
             let shared = Arc::clone(&broker);
             let job = move || list(&shared, version, request, &searched);
             account.run(&broker.records.searches, job).await
@@ -84,7 +83,7 @@ fn is_search(wanted: &ListOffsetsPartition) -> bool {
 /// Searches the requested partitions that have a history.
 async fn search_histories(
     broker: &Broker,
-    tenant: &Tenant,
+    account: &Payer,
     request: &ListOffsetsRequest,
 ) -> Searched {
     let (partitions, queue) = (&broker.partitions, &broker.records.searches);
@@ -104,7 +103,8 @@ async fn search_histories(
             let found = found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_history()));
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
-                let search = Search { partitions, hosted: &hosted, tenant, queue };
+                let (tenant, bill) = (&account.tenant, account.bill());
+                let search = Search { partitions, hosted: &hosted, tenant, queue, bill };
                 let found = match time {
                     MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,
                     _ => timeout_at(deadline, Box::pin(search.first_at(TimestampMs(time)))).await,
