@@ -77,7 +77,7 @@ impl Watch {
         let was_own = self.bucket.is_own();
         self.note_own(&listing);
         if was_own && !self.bucket.is_own() {
-            drop(self.broker.blocking(|broker| broker.partitions.forget_listings()).await);
+            self.broker.partitions.forget_listings();
         }
         self.note_foreign(&listing);
         match &mut self.planner {

@@ -61,6 +61,8 @@ pub struct HostedPartition {
     pub(crate) producer_charges: Mutex<ProducerCharges>,
     pub(super) oversized: Oversized,
     pub(super) upload: UploadProgress,
+    /// True if the runs that the partition knows may be gone from the store.
+    pub(super) has_void_listing: AtomicBool,
     pub(super) enrolment: Enrolment,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
@@ -196,6 +198,7 @@ impl HostedPartition {
             producer_charges: Mutex::default(),
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
+            has_void_listing: AtomicBool::new(false),
             enrolment: agendas.enrol(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),

@@ -124,7 +124,8 @@ impl Uploader {
     fn visit(&self, visit: &Visit) {
         let (hosted, config) = (&visit.hosted, &*visit.config);
         let (partitions, uploads) = (&self.partitions, &self.remote.uploads);
-        let Ok(partition) = hosted.lock_briefly() else { return };
+        let Ok(mut partition) = hosted.lock_briefly() else { return };
+        hosted.drop_void_listing(partition.unnoticed());
         let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
         if !is_wanted && partition.tier().is_none() {
             hosted.upload.forget();

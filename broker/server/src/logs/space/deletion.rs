@@ -106,6 +106,7 @@ impl Partitions {
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }
+        hosted.drop_void_listing(partition);
         let removed = partition.offload(reason, circumstances);
         if !removed.is_empty() {
             let (from, to) = (removed.start, removed.end);

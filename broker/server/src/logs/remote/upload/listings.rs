@@ -1,6 +1,7 @@
 //! Listings: a leader learns from the store which runs earlier leaders have uploaded.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use config::TopicConfig;
 use futures::future::join_all;
@@ -44,13 +45,21 @@ pub(super) fn is_needed(partition: &Partition, config: &TopicConfig) -> bool {
 }
 
 impl Partitions {
-    /// Forgets all runs, because the bucket may have been emptied. Blocks.
+    /// Forgets all runs, because the bucket may have been emptied. It takes no lock, so a stuck disk cannot exempt a partition.
     pub(crate) fn forget_listings(&self) {
         for hosted in self.registry.partitions() {
-            if let Some(mut partition) = hosted.lock_briefly().ok().filter(|it| it.tier().is_some())
-            {
-                partition.forget_listing();
-            }
+            hosted.has_void_listing.store(true, Ordering::Relaxed);
+            hosted.review_for(Chore::Upload);
+        }
+    }
+}
+
+impl HostedPartition {
+    /// Carries out [`Partitions::forget_listings`] for a locked partition. That must precede each offload.
+    pub(in crate::logs) fn drop_void_listing(&self, partition: &mut Partition) {
+        if self.has_void_listing.swap(false, Ordering::Relaxed) {
+            partition.forget_listing();
+            self.review_for(Chore::Upload);
         }
     }
 }
