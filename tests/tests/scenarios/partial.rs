@@ -1,7 +1,7 @@
 //! Partial failures: faults that last, and damaged files.
 
 use sapwood_tests::sim::PartialFailure::{
-    Budgets, Damage, FullDisks, History, Losses, SickNode, Undelete,
+    Budgets, Damage, FullDisks, History, Losses, SickNode, TieredFeatures, Undelete,
 };
 use sapwood_tests::sim::Scale::Partial;
 use sapwood_tests::sim::judge;
@@ -42,6 +42,11 @@ fn every_loss_has_a_reason() {
 }
 
 #[test]
+fn tiered_features_lose_no_record() {
+    judge("tiered_features", &(0..TieredFeatures.cases()), Partial(TieredFeatures));
+}
+
+#[test]
 #[ignore = "soak tier"]
 fn every_case_passes_with_many_seeds() {
     judge("sick_node", &(0..1_000), Partial(SickNode));
@@ -49,6 +54,7 @@ fn every_case_passes_with_many_seeds() {
     judge("budgets_bound", &(0..100), Partial(Budgets));
     judge("deleted_topic", &(0..1_000), Partial(Undelete));
     judge("every_loss", &(0..5_000), Partial(Losses));
+    judge("tiered_features", &(0..500), Partial(TieredFeatures));
     judge("full_disks", &(0..500), Partial(FullDisks));
     judge("returning_broker", &(0..500), Partial(History));
 }

@@ -1,7 +1,7 @@
 //! Partial failures: faults that do not end, and damage that no error announces (docs/decisions/partial-failures.md).
 //!
 //! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
-//! of TigerBeetle's simulator. Except for `tiers`, their brokers use the default timeouts and intervals.
+//! of TigerBeetle's simulator. Unless they have a store, their brokers use the default timeouts and intervals.
 
 mod budgets;
 mod damage;
@@ -10,6 +10,7 @@ mod histories;
 mod losses;
 mod sickness;
 mod stage;
+mod tiered_features;
 mod tiers;
 mod undelete;
 
@@ -41,6 +42,8 @@ pub enum PartialFailure {
     Losses,
     /// Old records are in an object store, which fails along with the nodes.
     Tiers,
+    /// A tiered topic meets disk pressure, a budget, a share group, or a crash at one step of an upload.
+    TieredFeatures,
 }
 
 impl PartialFailure {
@@ -55,6 +58,7 @@ impl PartialFailure {
             Self::Undelete => undelete::CASES.len(),
             Self::Losses => losses::CASES.len(),
             Self::Tiers => tiers::CASES,
+            Self::TieredFeatures => tiered_features::CASES.len(),
         };
         cases as u64
     }
@@ -70,7 +74,7 @@ impl PartialFailure {
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
-            Self::Losses | Self::Tiers => {
+            Self::Losses | Self::Tiers | Self::TieredFeatures => {
                 "every record that disappears has a reason that its owner chose"
             }
         }
@@ -91,6 +95,9 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             }
             PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
             PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
+            PartialFailure::TieredFeatures => {
+                Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
+            }
             PartialFailure::Undelete => {
                 Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await
             }

@@ -2,6 +2,7 @@
 
 mod deletion;
 mod faults;
+mod features;
 mod log;
 mod reading;
 mod reports;

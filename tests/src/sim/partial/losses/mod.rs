@@ -79,6 +79,11 @@ fn log_dir(stage: &Stage) -> std::path::PathBuf {
     stage.world.shape.dirs().next().expect("a node has a log dir")
 }
 
+/// Resizes another program's file, so that the disk of a node is just above `log.dir.usage.max.percent`.
+pub(super) fn press(stage: &Stage, id: NodeId) -> Result<()> {
+    space::fill(stage, id, space::Depth::Slight)
+}
+
 pub(super) fn any_node(stage: &mut Stage) -> NodeId {
     *stage.world.shape.brokers().choose(&mut stage.rng).expect("there is a broker")
 }

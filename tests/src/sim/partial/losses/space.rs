@@ -21,7 +21,7 @@ const CAPACITY: u64 = 1_000_000_000;
 
 /// How full another program keeps a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Depth {
+pub(super) enum Depth {
     /// A few records above `log.dir.usage.max.percent`.
     Slight,
     /// So far above it that deleting all records would not end the pressure.
@@ -74,7 +74,7 @@ pub(super) async fn foreign_file(stage: &mut Stage, ledger: &mut Ledger) -> Resu
 }
 
 /// Resizes the foreign file of a node.
-fn fill(stage: &Stage, id: NodeId, depth: Depth) -> Result<()> {
+pub(super) fn fill(stage: &Stage, id: NodeId, depth: Depth) -> Result<()> {
     let free = match depth {
         Depth::Slight => CAPACITY * 15 / 100 - RECORD_BYTES as u64 / 2,
         Depth::Deep => CAPACITY * 12 / 100,

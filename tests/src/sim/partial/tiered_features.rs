@@ -1,0 +1,378 @@
+//! A tiered topic meets the broker's other features, one at a time. The cases that need neither a full disk nor much time are in
+//! `tests/tests/broker/tiers`.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::{ConfigChange, NewTopic, Resource};
+use client::consumer::Peek;
+use client::share::{Delivery, ShareConsumer, ShareOptions, Verdict};
+use engine::partition::Offsets;
+use protocol::extension::{FreeSpace, NewStart};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
+use storage::remote::RemoteLog;
+use tokio::time::{Instant, sleep};
+
+use super::losses::press;
+use super::stage::{PATIENCE, PROMPTLY, Stage};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::Both;
+use crate::sim::store::StoreFault;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Case {
+    /// The disks of these brokers are under pressure.
+    Pressure(&'static [i32]),
+    /// All disks are under pressure, and the store has taken no record.
+    PressureWithoutStore,
+    /// The topic gets a budget when only the store has its records.
+    Budget,
+    /// A request to offload names the epoch of the previous leader.
+    StaleOffload,
+    /// Local retention is shortened while the bucket looks empty.
+    Unmounted,
+    /// Requests to the store take longer than a share group's locks last.
+    SlowQueue,
+    /// Single fetches meet a slow store, as those of links and of the console do.
+    SlowPeeks,
+    /// A record is rejected when only the store has it, and the store refuses.
+    DeadLetter,
+    /// The broker is killed after a step of an upload.
+    Kill(Step),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Step {
+    Sent,
+    Stored,
+    Committed,
+    Offloaded,
+}
+
+pub(super) const CASES: [Case; 13] = [
+    Case::Pressure(&[2]),
+    Case::Pressure(&[1, 2, 3]),
+    Case::PressureWithoutStore,
+    Case::Budget,
+    Case::StaleOffload,
+    Case::Unmounted,
+    Case::SlowQueue,
+    Case::SlowPeeks,
+    Case::DeadLetter,
+    Case::Kill(Step::Sent),
+    Case::Kill(Step::Stored),
+    Case::Kill(Step::Committed),
+    Case::Kill(Step::Offloaded),
+];
+
+const SETTINGS: &[&str] = &[
+    "remote.store.url=file:///bucket",
+    "remote.object.bytes=65536",
+    "log.retention.check.interval.ms=700",
+    "storage.min.free.bytes=1000000",
+    "group.share.min.record.lock.duration.ms=1000",
+];
+/// Each record fills a run, and ten fill a segment.
+const RECORD_BYTES: usize = 100 << 10;
+const RECORDS: usize = 25;
+/// An offset after the first two segments.
+const SEALED: Offset = Offset(20);
+const GROUP: &str = "workers";
+const HOUR: Duration = Duration::from_secs(3_600);
+
+/// A cluster with a tiered topic, whose local retention is as long as its retention at first.
+struct Scene<'a> {
+    stage: &'a mut Stage,
+    of: TopicPartition,
+    id: TopicId,
+}
+
+pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
+    let is_cluster =
+        matches!(case, Case::Pressure(_) | Case::PressureWithoutStore | Case::StaleOffload);
+    let roles: &[_] = if is_cluster { &[Both; 3] } else { &[Both] };
+    stage.start(case, (roles, 1), SETTINGS).await?;
+    let mut scene = Box::pin(Scene::open(stage)).await?;
+    match case {
+        Case::Pressure(victims) => Box::pin(scene.pressure(victims)).await,
+        Case::PressureWithoutStore => Box::pin(scene.pressure_without_store()).await,
+        Case::Budget => Box::pin(scene.budget()).await,
+        Case::StaleOffload => Box::pin(scene.stale_offload()).await,
+        Case::Unmounted => Box::pin(scene.unmounted()).await,
+        Case::SlowQueue => Box::pin(scene.slow_queue()).await,
+        Case::SlowPeeks => Box::pin(scene.slow_peeks()).await,
+        Case::DeadLetter => Box::pin(scene.dead_letter()).await,
+        Case::Kill(step) => Box::pin(scene.kill(step)).await,
+    }?;
+    scene.stage.world.bucket.heal();
+    scene.stage.read(&scene.of).await.map(drop)
+}
+
+impl<'a> Scene<'a> {
+    async fn open(stage: &'a mut Stage) -> Result<Self> {
+        let new = NewTopic::new("logs")
+            .config("remote.storage.enable", "true")
+            .config("segment.bytes", "1048576");
+        let of = stage.create(new, &stage.world.shape.brokers()).await?;
+        let id = stage.world.metadata.image().topic("logs").context("no such topic")?.id;
+        let scene = Self { stage, of, id };
+        scene.until("the first backup", || scene.has_objects("backups/")).await?;
+        sleep(PROMPTLY).await;
+        Ok(scene)
+    }
+
+    /// Offloads come before the trash, and before the records of a topic that has opted in.
+    async fn pressure(&mut self, victims: &[i32]) -> Result<()> {
+        self.set("retention.min.ms", "1000").await?;
+        let deleted = self.fill_trash().await?;
+        self.upload().await?;
+        self.press_until(victims, || self.has_offloaded()).await?;
+        let has_followed = || self.replicas().iter().all(|it| it.local_start > Offset::ZERO);
+        self.until("all replicas have followed", has_followed).await?;
+        sleep(4 * PROMPTLY).await;
+        ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
+        let notices = self.stage.fleet.processes.iter().map(|it| it.broker().notices().all());
+        let is_reported = notices.flatten().any(|notice| notice.text.contains("early"));
+        ensure!(!is_reported, "an offload counts as a loss");
+        Ok(())
+    }
+
+    async fn pressure_without_store(&mut self) -> Result<()> {
+        self.stage.world.bucket.fail(StoreFault::Refuses, HOUR);
+        let deleted = self.fill_trash().await?;
+        self.write(RECORDS, RECORD_BYTES).await?;
+        self.press_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
+        ensure!(!self.has_offloaded(), "records leave the disk without an upload");
+        Ok(())
+    }
+
+    async fn budget(&mut self) -> Result<()> {
+        self.write(RECORDS, RECORD_BYTES).await?;
+        self.offload_all().await?;
+        self.set("retention.topic.bytes", &(RECORD_BYTES * 25 / 2).to_string()).await?;
+        self.until("the budget applies", || self.remote().start > Offset::ZERO).await?;
+        sleep(PATIENCE).await;
+        let start = self.remote().start;
+        ensure!(start == Offset(12), "a budget of 12.5 records keeps those from {start} on");
+        let values = self.stage.acknowledged.entry(self.of.clone()).or_default();
+        *values = values.split_off(&start);
+        Ok(())
+    }
+
+    async fn stale_offload(&mut self) -> Result<()> {
+        self.upload().await?;
+        let old = self.stage.partition(&self.of);
+        self.stage.node(NodeId(1)).stop().await;
+        self.stage.avoided = Some(NodeId(1));
+        let is_replaced = || self.stage.partition(&self.of).leader > old.leader;
+        self.until("another broker leads", is_replaced).await?;
+        // The new leader lists its runs meanwhile.
+        sleep(PROMPTLY).await;
+        self.request_offload(old.leader_epoch).await?;
+        ensure!(!self.has_offloaded(), "a request of an earlier epoch offloads records");
+        self.request_offload(self.stage.partition(&self.of).leader_epoch).await?;
+        ensure!(self.has_offloaded(), "a current request offloads nothing");
+        Ok(())
+    }
+
+    async fn unmounted(&mut self) -> Result<()> {
+        self.upload().await?;
+        self.stage.world.bucket.fail(StoreFault::Unmounted, HOUR);
+        // A broker looks for its backups once a minute.
+        sleep(PATIENCE + PROMPTLY).await;
+        self.set("local.retention.ms", "1").await?;
+        sleep(PROMPTLY).await;
+        ensure!(!self.has_offloaded(), "records leave the disk although the bucket looks empty");
+        self.stage.world.bucket.heal();
+        self.offload_all().await
+    }
+
+    async fn slow_queue(&mut self) -> Result<()> {
+        self.write(RECORDS, RECORD_BYTES).await?;
+        self.offload_all().await?;
+        let mut worker = self.worker(&[("share.record.lock.duration.ms", "2000")]).await?;
+        self.stage.world.bucket.fail(StoreFault::Slow, HOUR);
+        let mut next = Offset::ZERO;
+        while next.get() < RECORDS as i64 {
+            for delivery in receive(&mut worker).await? {
+                let (offset, count) = (delivery.record.offset, delivery.count);
+                ensure!((offset, count) == (next, 1), "delivery {count} of {offset}, not {next}");
+                worker.acknowledge(&delivery, Verdict::Accept);
+                next = next.next();
+            }
+        }
+        Ok(())
+    }
+
+    async fn slow_peeks(&mut self) -> Result<()> {
+        self.write(RECORDS, RECORD_BYTES).await?;
+        self.offload_all().await?;
+        self.stage.world.bucket.fail(StoreFault::Slow, HOUR);
+        let (cluster, of) = (self.stage.world.cluster(0), &self.of);
+        let header = cluster.retrying(|| Peek::batch_header(&cluster, of, SEALED)).await?;
+        ensure!(header.is_some_and(|it| it.base_offset == SEALED), "a batch seems to be missing");
+        let peek = Peek::fetch(&cluster, of, Offset::ZERO, 1).await?;
+        ensure!(peek.fetched_bytes() > 0 || !peek.throttle().is_zero(), "the log seems to end");
+        Ok(())
+    }
+
+    async fn dead_letter(&mut self) -> Result<()> {
+        let new = NewTopic::new("dlq.logs").config("errors.deadletterqueue.group.enable", "true");
+        let letters = self.stage.create(new, &[NodeId(1)]).await?;
+        self.write(1, 100).await?;
+        let settings = [
+            ("errors.deadletterqueue.topic.name", "dlq.logs"),
+            ("errors.deadletterqueue.copy.record.enable", "true"),
+            ("errors.deadletterqueue.on.failure", "drop"),
+        ];
+        let mut worker = self.worker(&settings).await?;
+        let delivery = receive(&mut worker).await?.remove(0);
+        self.offload_all().await?;
+        self.stage.world.bucket.fail(StoreFault::Refuses, PATIENCE);
+        worker.acknowledge(&delivery, Verdict::Reject);
+        worker.poll(PATIENCE + PROMPTLY).await?;
+        // The letter must have the value of its record.
+        let letter = [(Offset::ZERO, delivery.record.value)].into();
+        self.stage.acknowledged.insert(letters.clone(), letter);
+        self.stage.read(&letters).await.map(drop)
+    }
+
+    async fn kill(&mut self, step: Step) -> Result<()> {
+        // These records are too few for a run, until local retention waits for them.
+        self.write(5, 100).await?;
+        let earlier_puts = self.puts();
+        self.set("local.retention.ms", "1").await?;
+        let is_done = || match step {
+            Step::Sent => self.puts() > earlier_puts,
+            Step::Stored => self.has_objects("runs/"),
+            Step::Committed => self.remote().end() > Offset::ZERO,
+            Step::Offloaded => self.has_offloaded(),
+        };
+        self.until("the step is done", is_done).await?;
+        self.stage.crash_all(Crash::Killed);
+        self.stage.start_stopped().await?;
+        self.write(5, 100).await?;
+        self.offload_all().await
+    }
+
+    async fn write(&mut self, count: usize, bytes: usize) -> Result<()> {
+        Box::pin(self.stage.write(&self.of, (count, bytes), PATIENCE)).await
+    }
+
+    /// Writes records, and waits until the store has two segments of them.
+    async fn upload(&mut self) -> Result<()> {
+        self.write(RECORDS, RECORD_BYTES).await?;
+        self.until("the uploads count", || self.remote().end() >= SEALED).await
+    }
+
+    async fn offload_all(&self) -> Result<()> {
+        self.set("local.retention.ms", "1").await?;
+        let is_done = || self.replicas().iter().all(|it| it.local_start == it.end);
+        self.until("the tail is gone", is_done).await
+    }
+
+    /// Asks the leader to offload two segments, as a replica under pressure does.
+    async fn request_offload(&self, epoch: LeaderEpoch) -> Result<()> {
+        let leader = self.stage.partition(&self.of).leader.context("no leader")?;
+        let (topic_id, leader_epoch) = (self.id.0, epoch.get());
+        let start = NewStart { topic_id, partition: 0, leader_epoch, start: SEALED.get() };
+        let request = FreeSpace { replica: -1, partitions: vec![start] };
+        Box::pin(self.stage.admin().ask(leader, &request, "offload")).await?;
+        Ok(())
+    }
+
+    /// Deletes a topic with records, and returns its id.
+    async fn fill_trash(&mut self) -> Result<TopicId> {
+        let brokers = self.stage.world.shape.brokers();
+        let of = self
+            .stage
+            .create(NewTopic::new("old").config("remote.backup.enable", "false"), &brokers)
+            .await?;
+        Box::pin(self.stage.write(&of, (5, RECORD_BYTES), PATIENCE)).await?;
+        let id = self.stage.world.metadata.image().topic("old").context("no such topic")?.id;
+        self.stage.admin().delete_topics(&[of.topic]).await?;
+        Ok(id)
+    }
+
+    /// Keeps some disks under slight pressure until a condition is met.
+    async fn press_until(&self, victims: &[i32], is_met: impl Fn() -> bool) -> Result<()> {
+        let limit = Instant::now() + PATIENCE;
+        while !is_met() {
+            ensure!(Instant::now() < limit, "the pressure frees nothing: {:?}", self.replicas());
+            victims.iter().try_for_each(|id| press(self.stage, NodeId(*id)))?;
+            sleep(Duration::from_millis(250)).await;
+        }
+        Ok(())
+    }
+
+    /// Configures the share group to begin with the first record, and returns a member.
+    async fn worker(&self, settings: &[(&str, &str)]) -> Result<ShareConsumer> {
+        let settings = [settings, &[("share.auto.offset.reset", "earliest")]].concat();
+        self.configure(Resource::Group(GROUP.into()), &settings).await?;
+        let (cluster, topics) = (self.stage.world.cluster(1), vec![self.of.topic.clone()]);
+        Ok(ShareConsumer::new(&cluster, ShareOptions::in_group(GROUP), topics))
+    }
+
+    async fn set(&self, key: &str, value: &str) -> Result<()> {
+        self.configure(Resource::Topic(self.of.topic.to_string()), &[(key, value)]).await
+    }
+
+    async fn configure(&self, resource: Resource, settings: &[(&str, &str)]) -> Result<()> {
+        let set = |&(key, value): &(&str, &str)| (key.to_owned(), ConfigChange::Set(value.into()));
+        let changes = Vec::from_iter(settings.iter().map(set));
+        Ok(self.stage.admin().alter_configs(&resource, &changes, false).await?)
+    }
+
+    /// Checks a condition each millisecond, so that the next step has not followed when it is met.
+    async fn until(&self, what: &str, is_met: impl Fn() -> bool) -> Result<()> {
+        let limit = Instant::now() + PATIENCE;
+        while !is_met() {
+            ensure!(
+                Instant::now() < limit,
+                "the run waits in vain until {what}: {:?}",
+                self.replicas()
+            );
+            sleep(Duration::from_millis(1)).await;
+        }
+        Ok(())
+    }
+
+    /// Returns the offsets of the running replicas.
+    fn replicas(&self) -> Vec<Offsets> {
+        let running = self.stage.fleet.processes.iter().filter(|process| process.runs());
+        let found = running.filter_map(|process| {
+            let topics = process.broker().registry().topics();
+            let partition = topics.by_id(self.id)?.partition(self.of.partition)?.lock().ok()?;
+            Some(partition.offsets())
+        });
+        found.collect()
+    }
+
+    fn has_offloaded(&self) -> bool {
+        self.replicas().iter().any(|it| it.local_start > Offset::ZERO)
+    }
+
+    fn remote(&self) -> RemoteLog {
+        let image = self.stage.world.metadata.image();
+        image.remote().log((self.id, self.of.partition)).cloned().unwrap_or_default()
+    }
+
+    fn is_purged(&self, id: TopicId) -> bool {
+        self.stage.world.metadata.image().trash().is_purged(id)
+    }
+
+    fn has_objects(&self, prefix: &str) -> bool {
+        !self.stage.world.bucket.objects(prefix).is_empty()
+    }
+
+    fn puts(&self) -> Option<u32> {
+        self.stage.world.bucket.requests().get("PUT requests").copied()
+    }
+}
+
+/// Polls until there are deliveries.
+async fn receive(worker: &mut ShareConsumer) -> Result<Vec<Delivery>> {
+    let deliveries = worker.poll(PATIENCE).await?;
+    ensure!(!deliveries.is_empty(), "the share group gets no records");
+    Ok(deliveries)
+}
