@@ -19,7 +19,7 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 pub use self::backlog::{Backlog, DescribeBacklogs, Pace};
-pub use self::backup::{ClaimBackups, ListBackups, ListedBackup};
+pub use self::backup::{ClaimBackups, ListBackups, ListedBackup, TakeBackup};
 pub use self::budget::{
     DescribeSegments, FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget,
 };
@@ -71,6 +71,7 @@ macro_rules! with_extensions {
             DescribeUploads = 10_122 => Vec<PartitionUploads>;
             DescribeStore = 10_123 => Option<StoreState>;
             ProbeStore = 10_124 => Vec<String>;
+            TakeBackup = 10_125 => Bytes;
         }
     };
 }

@@ -6,11 +6,13 @@ mod remote_log;
 mod run;
 mod run_error;
 mod run_index;
+mod tail;
 
 pub use remote_log::{RemoteLog, RemoteUpdate, Span};
 pub use run::{RUNS_PREFIX, Run, RunName, SpanId};
 pub use run_error::{RunError, verified_batches};
 pub use run_index::RunIndex;
+pub use tail::{Series, TAILS_PREFIX, TailName};
 
 #[cfg(test)]
 mod tests;

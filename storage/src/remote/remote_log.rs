@@ -37,6 +37,13 @@ pub struct RemoteUpdate {
     pub span: Option<(Span, LeaderEpoch)>,
 }
 
+impl RemoteUpdate {
+    /// Returns an update that only moves the log start.
+    pub fn start_at(start: Offset) -> Self {
+        Self { start, span: None }
+    }
+}
+
 impl RemoteLog {
     /// Returns the offset at which the next upload begins.
     pub fn end(&self) -> Offset {

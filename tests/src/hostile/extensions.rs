@@ -85,6 +85,15 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::DescribeUploads, &[field("topics", array(STRING))]),
     (ApiKey::DescribeStore, &[]),
     (ApiKey::ProbeStore, &[]),
+    (
+        ApiKey::TakeBackup,
+        &[
+            field("step", BYTE),
+            field("attempt", INT64),
+            field("chain", UUID),
+            field("round", INT64),
+        ],
+    ),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

@@ -112,7 +112,7 @@ pub(super) fn follow_config(
 
 pub(super) fn begin_backup(request: &BeginBackup, draft: &mut Draft) -> Result<u64, ApiError> {
     check_feature(draft.image())?;
-    let round = draft.image().remote().last_round().map_or(0, |last| last.number).saturating_add(1);
+    let round = draft.image().remote().last_number().saturating_add(1);
     draft.add(BackupRecord { chain: request.chain, round, time: request.time });
     Ok(round)
 }

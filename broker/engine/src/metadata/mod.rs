@@ -20,7 +20,7 @@
 //! Not included: decisions ([`crate::controller`]), and the transport of records (the crate `raft`).
 
 mod acl_filter;
-mod backup;
+pub mod backup;
 pub mod codec;
 mod config_resource;
 mod diff;
@@ -38,7 +38,6 @@ mod snapshot_schedule;
 mod topic_ref;
 
 pub use acl_filter::{AclFilter, PatternFilter};
-pub use backup::Backup;
 pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{

@@ -1,25 +1,21 @@
 //! A listing of the backups in the bucket, and the rules that follow from it.
-//!
-//! ```text
-//! backups/<cluster id>/<round>_<chain>
-//! ```
-//!
-//! A backup is *own* if the metadata has its round, and otherwise *foreign*. The cluster id does not matter: a copy of the disks has the
-//! same one, and a claimed backup has another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use engine::controller::ApiError;
+use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName};
 use engine::metadata::{Image, Remote};
 use platform::Object;
+use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use uuid::Uuid;
 
-use super::store_failed;
+use super::{compute, store_failed};
+use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
-const PREFIX: &str = "backups/";
+/// The number of recent backups that are kept, so that an operator has the time to restore one on each node of a second cluster.
+const RECENT: usize = 15;
 
 /// The most backups that are kept: those of four months. The metadata remembers more chains, so an own backup does not become foreign.
 const KEPT_MAX: usize = 3_000;
@@ -28,17 +24,9 @@ const KEPT_MAX: usize = 3_000;
 #[derive(Debug)]
 pub(super) struct Listing(BTreeMap<BackupName, u64>);
 
-/// The name of a backup in the store.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct BackupName {
-    pub(super) round: u64,
-    pub(super) chain: Uuid,
-    pub(super) cluster_id: String,
-}
-
 impl Listing {
     pub(super) async fn fetch(bucket: &Bucket) -> Result<Self, ApiError> {
-        Ok(Self::of(&bucket.list(PREFIX).await.map_err(store_failed)?))
+        Ok(Self::of(&bucket.list(BACKUPS_PREFIX).await.map_err(store_failed)?))
     }
 
     fn of(objects: &[Object]) -> Self {
@@ -50,6 +38,25 @@ impl Listing {
     /// Returns each backup with its size.
     pub(super) fn backups(&self) -> &BTreeMap<BackupName, u64> {
         &self.0
+    }
+
+    /// Reads a listed backup. A damaged one is a CORRUPT_MESSAGE.
+    pub(super) async fn read(
+        &self,
+        broker: &Broker,
+        bucket: &Bucket,
+        name: &BackupName,
+    ) -> Result<Backup, ApiError> {
+        let (key, size) = (name.key(), self.0.get(name).copied().unwrap_or_default());
+        let bytes = bucket.get(&key, 0..size).await.map_err(store_failed)?;
+        compute(broker, move || Backup::decode(&bytes)).await?.map_err(|error| {
+            ApiError::new(ErrorCode::CorruptMessage, format!("cannot read {key}: {error}"))
+        })
+    }
+
+    /// Returns the own backups that are not empty, newest first.
+    pub(super) fn restorable(&self, remote: &Remote) -> impl Iterator<Item = &BackupName> {
+        self.0.keys().rev().filter(|name| name.is_own(remote) && name.kind != BackupKind::Empty)
     }
 
     pub(super) fn has_own(&self, remote: &Remote) -> bool {
@@ -79,8 +86,10 @@ impl Listing {
         self.has_own(remote) && self.foreign(remote).is_empty()
     }
 
-    /// Returns the own backups, except the newest, and the last of each chain that has ended within `keep`. `date` is `None` while the
-    /// clock cannot be trusted.
+    /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be trusted.
+    ///
+    /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`] ones, and the last consistent one of
+    /// each chain.
     pub(super) fn expired(
         &self,
         remote: &Remote,
@@ -88,36 +97,22 @@ impl Listing {
         keep: Duration,
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
-        let is_old = |chain| {
-            let times = date.zip(remote.round(chain));
-            times.is_some_and(|(date, last)| date.get().saturating_sub(last.time.get()) > keep_ms)
+        let is_young = |time: TimestampMs| {
+            date.is_none_or(|it| it.get().saturating_sub(time.get()) <= keep_ms)
         };
-        let (mut kept, mut expired) = (BTreeSet::new(), Vec::new());
-        for name in self.0.keys().rev().filter(|name| name.is_own(remote)) {
-            let is_wanted = kept.is_empty() || (kept.len() < KEPT_MAX && !is_old(name.chain));
-            if !(is_wanted && kept.insert(name.chain)) {
-                expired.push(name);
+        let own = || self.0.keys().rev().filter(|name| name.is_own(remote));
+        let mut kept = BTreeSet::from_iter(own().take(1).chain(self.restorable(remote).take(1)));
+        kept.extend(self.restorable(remote).take(RECENT).filter(|name| is_young(name.time)));
+        let mut chains = BTreeSet::new();
+        for name in own().filter(|name| name.kind == BackupKind::Consistent) {
+            // A claim renews the time of a chain.
+            let has_just_ended = remote.round(name.chain).is_some_and(|last| is_young(last.time));
+            let is_wanted = chains.is_empty() || (chains.len() < KEPT_MAX && has_just_ended);
+            if is_wanted && chains.insert(name.chain) {
+                kept.insert(name);
             }
         }
-        expired
-    }
-}
-
-impl BackupName {
-    pub(super) fn key(&self) -> String {
-        format!("{PREFIX}{}/{:020}_{}", self.cluster_id, self.round, self.chain.simple())
-    }
-
-    /// Returns `None` unless [`Self::key`] could have returned the key.
-    fn parse(key: &str) -> Option<Self> {
-        let (cluster_id, rest) = key.strip_prefix(PREFIX)?.rsplit_once('/')?;
-        let (round, chain) = rest.split_once('_')?;
-        let (round, chain) = (round.parse().ok()?, Uuid::try_parse(chain).ok()?);
-        Some(Self { round, chain, cluster_id: cluster_id.into() }).filter(|name| name.key() == key)
-    }
-
-    pub(super) fn is_own(&self, remote: &Remote) -> bool {
-        remote.has_begun(self.chain, self.round)
+        own().filter(|name| !kept.contains(name)).collect()
     }
 }
 
@@ -126,6 +121,7 @@ mod tests {
     use engine::metadata::{BackupRecord, ClusterRecord, Record, RemoteLogRecord};
     use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
     use storage::remote::{RemoteUpdate, Span, SpanId};
+    use uuid::Uuid;
 
     use super::*;
 
@@ -133,7 +129,8 @@ mod tests {
     type Rounds<'a> = &'a [(u128, u64)];
 
     fn name(chain: u128, round: u64) -> BackupName {
-        BackupName { round, chain: Uuid::from_u128(chain), cluster_id: "a_b".into() }
+        let (chain, kind) = (Uuid::from_u128(chain), BackupKind::Consistent);
+        BackupName { round, chain, time: TimestampMs(0), kind, cluster_id: "a_b".into() }
     }
 
     fn listing(rounds: Rounds<'_>) -> Listing {
@@ -153,15 +150,6 @@ mod tests {
     }
 
     #[test]
-    fn only_the_exact_key_of_a_backup_parses() {
-        let key = "backups/a_b/00000000000000000012_0000000000000000000000000000000f";
-        assert_eq!(BackupName::parse(key), Some(name(15, 12)));
-        for other in [format!("{key}.bak"), key.replace("/00", "/0"), key.replace("a_b/", "")] {
-            assert_eq!(BackupName::parse(&other), None, "{other}");
-        }
-    }
-
-    #[test]
     fn a_backup_needs_the_right_bucket_and_a_sweep_needs_it_alone() {
         let fresh = with_chains(1);
         let id = SpanId { epoch: LeaderEpoch(0), number: 1 };
@@ -169,7 +157,7 @@ mod tests {
         let log = RemoteLogRecord {
             topic_id: TopicId(Uuid::from_u128(7)),
             partition: PartitionIndex(0),
-            update: Some(RemoteUpdate { start: Offset(0), span }),
+            update: Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(0)) }),
         };
         let with_runs = fresh.apply(&[log.into()]);
         let cases: [(Rounds<'_>, bool, bool); 6] = [
@@ -205,7 +193,7 @@ mod tests {
             (all, Some(6_000), &[29, 9]),
             (all, Some(6_001), &[29, 10, 9]),
             (all, Some(99_000), &[29, 19, 10, 9]),
-            (all, None, &[29, 9]),
+            (all, None, &[]),
             (&[(1, 9)], Some(99_000), &[]),
             (&[(1, 9), (1, 11), (4, 1), (4, 2)], Some(99_000), &[]),
         ];
@@ -215,6 +203,19 @@ mod tests {
             let expired = listing.expired(image.remote(), date.map(TimestampMs), keep);
             let expired = Vec::from_iter(expired.iter().map(|name| name.round));
             assert_eq!(expired, expected, "{rounds:?} at {date:?}");
+        }
+    }
+
+    #[test]
+    fn the_newest_consistent_backup_outlasts_any_number_of_others() {
+        let kind =
+            |round| if round == 1 { BackupKind::Consistent } else { BackupKind::Inconsistent };
+        let names = (1..=30).map(|round| (BackupName { kind: kind(round), ..name(3, round) }, 1));
+        let (listing, image) = (Listing(names.collect()), with_chains(3));
+        for (date, last_expired) in [(5_000, 15), (99_000, 29)] {
+            let expired =
+                listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5));
+            assert!(expired.iter().map(|name| name.round).eq((2..=last_expired).rev()), "{date}");
         }
     }
 

@@ -5,13 +5,17 @@
 //! | `listing` | the backups in the bucket, and the rules that follow from them |
 //! | `watch` | the task of each broker, which checks that it has the right bucket |
 //! | `planner` | the further work of the live broker with the lowest id |
-//! | `round` | taking one backup |
+//! | `round` | the rounds and chains, which the metadata numbers |
+//! | `attempt` | the planner's part in one backup |
+//! | `cut` | each broker's part in it |
 //! | `sweep` | finding and deleting garbage |
 //! | `admin` | the requests of operators |
 //! | `state` | the state of the store, for `sapwood doctor` and the console |
 //! | `probe` | the test object of `sapwood doctor` |
 
 pub(crate) mod admin;
+mod attempt;
+pub(crate) mod cut;
 mod listing;
 mod planner;
 pub(crate) mod probe;
@@ -20,7 +24,6 @@ mod state;
 mod sweep;
 mod watch;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -29,8 +32,9 @@ use parking_lot::Mutex;
 use platform::{StoreError, Tasks};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
+use tokio::task::JoinError;
 
-use self::listing::BackupName;
+use self::cut::Cuts;
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
@@ -42,12 +46,13 @@ const REQUESTS_MAX: usize = 16;
 /// A broker's knowledge of the backups.
 #[derive(Debug, Default)]
 pub(crate) struct Backups {
-    /// The last time at which the newest backup had all the metadata. Only the planner knows it.
+    /// The last time at which the newest consistent backup was up to date. Only the planner knows it.
     current_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,
-    /// The times of the backups that operators have listed. The lock lets one of their requests use the store at a time.
-    times: tokio::sync::Mutex<BTreeMap<BackupName, TimestampMs>>,
+    /// Lets one request of an operator use the store at a time.
+    turn: tokio::sync::Mutex<()>,
+    cuts: Cuts,
 }
 
 impl Broker {
@@ -74,6 +79,14 @@ fn bucket_of(broker: &Broker) -> Option<&Arc<Bucket>> {
     broker.config().node.process_roles.broker.then_some(&remote.bucket)
 }
 
+fn require_bucket(broker: &Broker) -> Result<&Bucket, ApiError> {
+    bucket_of(broker).map(|bucket| &**bucket).ok_or_else(|| {
+        let message =
+            format!("broker {} has no object store; set remote.store.url", broker.node_id);
+        ApiError::new(ErrorCode::InvalidConfig, message)
+    })
+}
+
 fn store_failed(error: StoreError) -> ApiError {
     ApiError::new(ErrorCode::KafkaStorageError, error.message)
 }
@@ -83,6 +96,9 @@ async fn compute<T: Send + 'static>(
     broker: &Broker,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    let done = broker.platform.workers.run(work).await;
-    done.map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
+    broker.platform.workers.run(work).await.map_err(|error| panicked(&error))
+}
+
+fn panicked(error: &JoinError) -> ApiError {
+    ApiError::new(ErrorCode::UnknownServerError, error.to_string())
 }

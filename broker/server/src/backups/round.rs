@@ -1,14 +1,15 @@
-//! A round: takes one backup.
+//! Rounds and chains. Each backup and each sweep commits a round, and thereby gets a fresh image.
 
 use std::sync::Arc;
 
 use engine::controller::{ApiError, BeginBackup, FeatureUpdate, UpdateFeatures};
-use engine::metadata::{Backup, Image, REMOTE_VERSION};
+use engine::metadata::backup::{Backup, BackupKind, BackupName};
+use engine::metadata::{Image, REMOTE_VERSION};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
+use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::listing::BackupName;
 use super::{compute, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
@@ -16,10 +17,37 @@ use crate::logs::remote::bucket::Bucket;
 /// A round that the metadata has.
 #[derive(Debug)]
 pub(super) struct Round {
-    pub(super) name: BackupName,
+    pub(super) chain: Uuid,
+    number: u64,
     time: TimestampMs,
     /// It has everything that was committed before the round began.
     pub(super) image: Arc<Image>,
+}
+
+/// Consecutive rounds of one planner. Their backups share tails.
+#[derive(Debug)]
+pub(super) struct Chain {
+    id: Uuid,
+    pub(super) began: Instant,
+    /// The number of its last round.
+    last: Option<u64>,
+}
+
+impl Chain {
+    pub(super) fn new(broker: &Broker) -> Self {
+        Self { id: broker.platform.random.uuid(), began: Instant::now(), last: None }
+    }
+
+    /// Commits the next round. A round of another chain ends this one, because a sweep in it may have deleted this one's tails.
+    pub(super) async fn next_round(&mut self, broker: &Broker) -> Result<Round, ApiError> {
+        let mut round = Round::begin(broker, self.id).await?;
+        if self.last.is_some_and(|last| round.number != last.saturating_add(1)) {
+            *self = Self::new(broker);
+            round = Round::begin(broker, self.id).await?;
+        }
+        self.last = Some(round.number);
+        Ok(round)
+    }
 }
 
 impl Round {
@@ -27,22 +55,35 @@ impl Round {
     pub(super) async fn begin(broker: &Broker, chain: Uuid) -> Result<Self, ApiError> {
         enable_feature(broker).await?;
         let time = broker.date();
-        let round = broker.controller.submit(BeginBackup { chain, time }).await??;
-        let name = BackupName { round, chain, cluster_id: broker.cluster_id.to_string() };
+        let number = broker.controller.submit(BeginBackup { chain, time }).await??;
         let image = broker.image();
         // The sweep would delete runs that an older image lacks.
-        if !name.is_own(image.remote()) {
+        if !image.remote().has_begun(chain, number) {
             let message = "the metadata of this broker is outdated; try again";
             return Err(ApiError::new(ErrorCode::RequestTimedOut, message));
         }
-        Ok(Self { name, time, image })
+        Ok(Self { chain, number, time, image })
+    }
+
+    /// Writes an empty backup, which declares the bucket to be this cluster's.
+    pub(super) async fn announce(&self, broker: &Broker, bucket: &Bucket) -> Result<(), ApiError> {
+        self.write(broker, bucket, BackupKind::Empty, Backup::default()).await.map(drop)
     }
 
     /// Writes its backup.
-    pub(super) async fn write(&self, broker: &Broker, bucket: &Bucket) -> Result<(), ApiError> {
-        let (time, image) = (self.time, Arc::clone(&self.image));
-        let bytes = compute(broker, move || Backup::encode(time, &image)).await?;
-        bucket.put(&self.name.key(), vec![bytes]).await.map_err(store_failed)
+    pub(super) async fn write(
+        &self,
+        broker: &Broker,
+        bucket: &Bucket,
+        kind: BackupKind,
+        backup: Backup,
+    ) -> Result<BackupName, ApiError> {
+        let Self { chain, number: round, time, .. } = *self;
+        let name =
+            BackupName { round, chain, time, kind, cluster_id: broker.cluster_id.to_string() };
+        let bytes = compute(broker, move || backup.encode()).await?;
+        bucket.put(&name.key(), vec![bytes]).await.map_err(store_failed)?;
+        Ok(name)
     }
 }
 

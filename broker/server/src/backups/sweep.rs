@@ -1,32 +1,60 @@
-//! The sweep: the only code that deletes runs. It covers retention, purged topics and abandoned uploads.
+//! The sweep: the only code that deletes runs and tails. It covers retention, purged topics and abandoned uploads.
 //!
 //! Its steps must keep their order:
 //!
-//! 1. List the runs. The metadata comes later, so it knows every leader that has written one of them.
-//! 2. List the backups, and read them. A cluster that is restored meanwhile shows up here before it needs a run.
-//! 3. Commit a round, and take that image. Stop if a backup is foreign.
-//! 4. Delete the listed runs that neither the image nor a backup needs.
+//! 1. List the runs and the tails. The metadata comes later, so it knows every leader and chain that has written one of them.
+//! 2. List the backups, and read them. A cluster that is restored meanwhile shows up here before it needs an object.
+//! 3. Commit a round, which ends all other chains, and take that image. Stop if a backup is foreign.
+//! 4. Delete the listed objects that neither the image, nor a backup, nor the current chain needs.
 //!
 //! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
 
 use std::time::Duration;
 
 use engine::controller::ApiError;
-use engine::metadata::Backup;
-use engine::metadata::codec::CodecError;
+use engine::metadata::backup::Backup;
 use futures::future::join_all;
 use platform::Object;
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use storage::remote::{RUNS_PREFIX, RunName};
+use storage::remote::{RUNS_PREFIX, RunName, TAILS_PREFIX, TailName};
 use tokio::time::Instant;
-use uuid::Uuid;
 
 use super::listing::Listing;
-use super::round::Round;
+use super::round::{Chain, Round};
 use super::{REQUESTS_MAX, compute, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
+
+/// The listed objects that nothing has needed so far. Objects with other names are left out.
+#[derive(Debug, PartialEq, Eq)]
+struct Candidates {
+    runs: Vec<RunName>,
+    tails: Vec<TailName>,
+}
+
+impl Candidates {
+    fn among(objects: &[Object]) -> Self {
+        Self {
+            runs: objects.iter().filter_map(|object| RunName::parse(&object.key)).collect(),
+            tails: objects.iter().filter_map(|object| TailName::parse(&object.key)).collect(),
+        }
+    }
+
+    fn without(mut self, backup: &Backup) -> Self {
+        self.runs.retain(|run| !backup.needs_run(run));
+        self.tails.retain(|tail| !backup.needs_tail(tail));
+        self
+    }
+
+    /// Returns the keys of those that the metadata does not need either. A chain that it does not know is another cluster's.
+    fn garbage(self, Round { chain, image, .. }: &Round) -> Vec<String> {
+        let has_ended =
+            |it: &&TailName| it.chain != *chain && image.remote().round(it.chain).is_some();
+        let runs = self.runs.iter().filter(|run| !image.needs_run(run)).map(RunName::key);
+        runs.chain(self.tails.iter().filter(has_ended).map(TailName::key)).collect()
+    }
+}
 
 /// Returns whether a new interval has begun since `last`. Intervals count from 1970, so that restarts do not put off the sweep.
 pub(super) fn is_due(last: TimestampMs, date: TimestampMs, interval: Duration) -> bool {
@@ -34,52 +62,36 @@ pub(super) fn is_due(last: TimestampMs, date: TimestampMs, interval: Duration) -
     last.get() / interval_ms != date.get() / interval_ms
 }
 
-/// Returns the runs that may be deleted.
+/// Returns the keys of the objects that may be deleted.
 pub(super) async fn find_garbage(
     broker: &Broker,
     bucket: &Bucket,
-    chain: Uuid,
-) -> Result<Vec<RunName>, ApiError> {
-    let objects = bucket.list(RUNS_PREFIX).await.map_err(store_failed)?;
-    let mut runs = compute(broker, move || runs_among(&objects)).await?;
+    chain: &mut Chain,
+) -> Result<Vec<String>, ApiError> {
+    let mut objects = bucket.list(RUNS_PREFIX).await.map_err(store_failed)?;
+    objects.extend(bucket.list(TAILS_PREFIX).await.map_err(store_failed)?);
+    let mut candidates = compute(broker, move || Candidates::among(&objects)).await?;
 
     let listing = Listing::fetch(bucket).await?;
-    for (name, size) in listing.backups() {
-        let key = name.key();
-        let bytes = bucket.get(&key, 0..*size).await.map_err(store_failed)?;
-        runs = compute(broker, move || not_in_backup(runs, &bytes)).await?.map_err(|error| {
-            ApiError::new(ErrorCode::CorruptMessage, format!("cannot read {key}: {error}"))
-        })?;
+    for name in listing.backups().keys() {
+        let backup = listing.read(broker, bucket, name).await?;
+        candidates = compute(broker, move || candidates.without(&backup)).await?;
     }
 
-    let image = Round::begin(broker, chain).await?.image;
-    if !listing.allows_sweep(image.remote()) {
+    let round = chain.next_round(broker).await?;
+    if !listing.allows_sweep(round.image.remote()) {
         let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
         return Err(ApiError::new(ErrorCode::PolicyViolation, message));
     }
-    compute(broker, move || runs.into_iter().filter(|run| !image.needs_run(run)).collect()).await
+    compute(broker, move || candidates.garbage(&round)).await
 }
 
-fn runs_among(objects: &[Object]) -> Vec<RunName> {
-    objects.iter().filter_map(|object| RunName::parse(&object.key)).collect()
-}
-
-fn not_in_backup(mut runs: Vec<RunName>, backup: &[u8]) -> Result<Vec<RunName>, CodecError> {
-    let remote = Backup::decode(backup)?.remote();
-    runs.retain(|run| !remote.contains(run));
-    Ok(runs)
-}
-
-/// Deletes runs until the deadline, and returns their number. It gives up if the store deletes none; the next sweep finds them again.
-pub(super) async fn delete(
-    bucket: &Bucket,
-    garbage: &mut Vec<RunName>,
-    deadline: Instant,
-) -> usize {
+/// Deletes objects until the deadline, and returns their number. It gives up if the store deletes none; the next sweep finds them again.
+pub(super) async fn delete(bucket: &Bucket, garbage: &mut Vec<String>, deadline: Instant) -> usize {
     let mut deleted = 0;
     loop {
         let first = garbage.len().saturating_sub(REQUESTS_MAX);
-        let keys = Vec::from_iter(garbage.drain(first..).map(|run| run.key()));
+        let keys = garbage.split_off(first);
         let results = join_all(keys.iter().map(|key| bucket.delete(key))).await;
         let succeeded = results.iter().filter(|result| result.is_ok()).count();
         deleted += succeeded;
@@ -95,9 +107,10 @@ pub(super) async fn delete(
 
 #[cfg(test)]
 mod tests {
-    use engine::metadata::{Image, RemoteLogRecord};
-    use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
-    use storage::remote::{RemoteUpdate, Run, Span, SpanId};
+    use engine::metadata::backup::{Coverage, LogBackup};
+    use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
+    use storage::remote::{RemoteLog, RemoteUpdate, Run, Span, SpanId};
+    use uuid::Uuid;
 
     use super::*;
 
@@ -122,19 +135,23 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_protects_its_runs_and_other_objects_are_never_garbage() {
-        let RunName { partition: (topic_id, partition), run: Run { span: id, .. } } = run(1, 0);
+    fn a_backup_protects_its_objects_and_other_names_are_never_garbage() {
+        let RunName { partition, run: Run { span: id, .. } } = run(1, 0);
         let span = Some((Span { id, first: Offset(0), end: Offset(30) }, id.epoch));
-        let update = Some(RemoteUpdate { start: Offset(15), span });
-        let image =
-            Image::default().apply(&[RemoteLogRecord { topic_id, partition, update }.into()]);
-        let backup = Backup::encode(TimestampMs(0), &image);
+        let mut remote = RemoteLog::default();
+        remote.apply(&RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(15)) });
+        let place = (partition, id.epoch);
+        let logs = vec![LogBackup::of_runs(place, Some(&remote), Offset(0), Coverage::Complete)];
+        let tail =
+            |number| TailName { chain: Uuid::nil(), node: NodeId(1), number, directory_bytes: 9 };
+        let backup = Backup { logs, tails: vec![tail(1)], ..Backup::default() };
 
-        let listed = [run(1, 0), run(1, 10), run(1, 20), run(2, 20), run(1, 30)];
-        let others = [format!("{}.bak", run(1, 0).key()), "runs/notes.txt".into()];
-        let keys = listed.iter().map(RunName::key).chain(others);
-        let runs = runs_among(&Vec::from_iter(keys.map(|key| Object { key, bytes: 1 })));
-        assert!(not_in_backup(runs.clone(), &backup[..backup.len() - 1]).is_err());
-        assert_eq!(not_in_backup(runs, &backup), Ok(vec![run(1, 0), run(2, 20), run(1, 30)]));
+        let runs = [run(1, 0), run(1, 10), run(1, 20), run(2, 20), run(1, 30)];
+        let others = [format!("{}.bak", run(1, 0).key()), "tails/notes.txt".into()];
+        let keys =
+            runs.iter().map(RunName::key).chain([tail(1).key(), tail(2).key()]).chain(others);
+        let listed = Candidates::among(&Vec::from_iter(keys.map(|key| Object { key, bytes: 1 })));
+        let runs = vec![run(1, 0), run(2, 20), run(1, 30)];
+        assert_eq!(listed.without(&backup), Candidates { runs, tails: vec![tail(2)] });
     }
 }

@@ -60,6 +60,7 @@ pub(super) async fn run(broker: Arc<Broker>, bucket: Arc<Bucket>) {
 impl Watch {
     /// Lists the backups, and acts on them. Returns the time until the next step.
     async fn step(&mut self) -> Duration {
+        self.broker.backups.cuts.drop_abandoned();
         let worked = self.work().await;
         if let Err(error) = &worked {
             debug!(error = %error.message, "the work on backups will be retried");
@@ -88,7 +89,9 @@ impl Watch {
 
     fn note_own(&mut self, listing: &Listing) {
         let (image, was_own) = (self.broker.image(), self.bucket.is_own());
-        let is_own = listing.has_own(image.remote());
+        // A rehearsal writes no backup, and the original lets those that it knows expire.
+        let is_rehearsal = self.bucket.check_writable().is_err() && !listing.backups().is_empty();
+        let is_own = is_rehearsal || listing.has_own(image.remote());
         self.bucket.set_own(is_own);
         if is_own {
             if !was_own {

@@ -237,6 +237,17 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
+        self.call_patiently((task, lane), peer, (request, version), Duration::ZERO).await
+    }
+
+    /// Like [`Self::call_in_lane`], for a request that may take `wait` longer than others.
+    pub(crate) async fn call_patiently<R: client::connection::Call>(
+        &self,
+        (task, lane): (&'static str, Lane),
+        peer: NodeId,
+        (request, version): (&R, i16),
+        wait: Duration,
+    ) -> Result<R::Response, ErrorCode> {
         let key = (peer, R::KEY as i16, task, lane);
         let connection = match self.connections.get(&key) {
             Some(known) => known,
@@ -249,7 +260,7 @@ impl Peers {
             }
         };
         let response = async {
-            let response = connection.send(request, version, Duration::ZERO).await?;
+            let response = connection.send(request, version, wait).await?;
             // That has woken the writer of a shared connection, which this thread's next append must not hold up.
             wakes::note();
             response.await

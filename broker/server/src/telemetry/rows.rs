@@ -270,7 +270,7 @@ observed! {
     /// 1 if this node has stopped deleting records by age because its clock differs from the others by minutes, otherwise 0.
     CLOCK_WRONG: Gauge [] = "sapwood_clock_wrong";
 
-    /// The time since the newest backup last had all the metadata. Only the live broker with the lowest id knows it; the others report 0,
+    /// The time since the newest consistent backup was up to date. Only the live broker with the lowest id knows it; the others report 0,
     /// as do those without an object store.
     BACKUP_AGE: Gauge [] = "sapwood_remote_backup_age_seconds";
     /// Backups of other clusters in the object store. While there is one, this cluster deletes no records there.

@@ -58,6 +58,11 @@ impl Remote {
         self.chains.values().copied().max_by_key(|round| round.number)
     }
 
+    /// Returns the number of that round, or 0.
+    pub fn last_number(&self) -> u64 {
+        self.last_round().map_or(0, |last| last.number)
+    }
+
     /// Returns whether this cluster has begun a round. If not, its backup is *foreign*: another cluster uses the bucket.
     pub fn has_begun(&self, chain: Uuid, number: u64) -> bool {
         self.round(chain).is_some_and(|last| number <= last.number)

@@ -26,6 +26,7 @@ mod probe_store;
 mod purge_deleted_topics;
 mod query_console;
 mod sender;
+mod take_backup;
 mod trim_to_budget;
 mod undelete_topic;
 

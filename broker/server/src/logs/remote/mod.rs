@@ -8,7 +8,7 @@ pub(crate) mod cache;
 
 pub(super) mod proposals;
 mod takeover;
-pub(super) mod upload;
+pub(crate) mod upload;
 
 use std::sync::Arc;
 

@@ -81,7 +81,7 @@ pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &
 }
 
 /// Returns whether the new records of a topic go to the store.
-fn is_uploaded(name: &TopicName, config: &TopicConfig) -> bool {
+pub(crate) fn is_uploaded(name: &TopicName, config: &TopicConfig) -> bool {
     config.remote_backup_enable
         && !config.remote_log_copy_disable
         && !config.cleanup_policy.compact

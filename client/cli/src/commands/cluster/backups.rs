@@ -50,6 +50,7 @@ const COLUMNS: &[Column] = &[
     Column::text("cluster"),
     Column::number("age_ms").essential(),
     Column::number("size_bytes"),
+    Column::text("kind").essential(),
     Column::text("origin").essential(),
 ];
 
@@ -68,11 +69,17 @@ impl List {
         let mut listing = Listing::new(COLUMNS);
         for backup in admin.ask_any(&ListBackups {}, "list the backups").await? {
             let origin = if backup.is_own { "own" } else { "foreign" };
+            let kind = match (backup.is_empty, backup.is_consistent) {
+                (true, _) => "empty",
+                (false, true) => "consistent",
+                (false, false) => "inconsistent",
+            };
             listing.row([
                 backup.key.into(),
                 backup.cluster_id.into(),
-                Cell::span(Some(backup.age_ms).filter(|ms| *ms >= 0)),
+                Cell::span(Some(backup.age_ms)),
                 Cell::bytes(Some(backup.bytes)),
+                kind.into(),
                 origin.into(),
             ]);
         }

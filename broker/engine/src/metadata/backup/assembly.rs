@@ -1,0 +1,183 @@
+//! The assembly of a backup from the reports of the brokers, and the rule for when it is consistent.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
+use storage::remote::{RemoteUpdate, TailName};
+
+use super::{Backup, BackupKind, CoordinatorBackup, Coverage, LogBackup};
+use crate::metadata::codec::structs;
+use crate::metadata::{Image, Record, Topic};
+
+type Key = (TopicId, PartitionIndex);
+
+/// The part of a backup that one broker has noted.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BrokerReport {
+    /// The partitions that it leads, unless they are behind.
+    pub logs: Vec<LogBackup>,
+    /// Its group and share coordinators.
+    pub coordinators: Vec<CoordinatorBackup>,
+    /// The partitions and the epochs of its transaction coordinators in which no commit was under way meanwhile.
+    pub quiet: Vec<(PartitionIndex, LeaderEpoch)>,
+    /// All tails that it has written in this chain.
+    pub tails: Vec<TailName>,
+}
+
+structs! {
+    BrokerReport { logs, coordinators, quiet, tails }
+}
+
+/// A backup that may lack partitions and coordinators.
+#[derive(Debug, Default)]
+pub struct Assembly {
+    backup: Backup,
+    /// The partitions without a report, as far as their runs go.
+    missing_logs: Vec<LogBackup>,
+    missing_coordinators: BTreeSet<(TopicName, PartitionIndex)>,
+    flaw: Option<String>,
+}
+
+impl Assembly {
+    /// Combines reports with an image that was committed after they were noted. A report counts only if the image shows its leader
+    /// epoch, because a deposed leader lacks records. `is_backed_up` tells the topics whose new records go to the store.
+    pub fn new(
+        image: &Image,
+        reports: Vec<BrokerReport>,
+        is_backed_up: impl Fn(&TopicName) -> bool,
+    ) -> Self {
+        let (mut this, mut reported) = (Self::default(), Reported::default());
+        for BrokerReport { logs, coordinators, quiet, tails } in reports {
+            reported.logs.extend(logs.into_iter().map(|it| ((it.partition, it.leader_epoch), it)));
+            for it in coordinators {
+                reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
+            }
+            reported.quiet.extend(quiet);
+            this.backup.tails.extend(tails);
+        }
+        for topic in image.topics().iter() {
+            match topic.name.as_str() {
+                TopicName::TRANSACTION_STATE => this.check_commits(topic, &reported),
+                _ if topic.name.is_internal() => this.add_coordinators(topic, &mut reported),
+                _ => this.add_logs((image, topic), &mut reported, &is_backed_up),
+            }
+        }
+        for trashed in image.trash().oldest_first() {
+            for (index, partition) in trashed.topic.numbered() {
+                let place = ((trashed.topic.id, index), partition.leader_epoch);
+                this.add_missing_log(image, place, Coverage::Behind);
+            }
+        }
+        this.backup.records = image.to_records();
+        this.backup.records.retain(|it| !matches!(it, Record::RemoteLog(_) | Record::Backup(_)));
+        this
+    }
+
+    /// Returns a reason why the backup is inconsistent, if it is.
+    pub fn flaw(&self) -> Option<&str> {
+        self.flaw.as_deref()
+    }
+
+    /// Returns the kind of the backup.
+    pub fn kind(&self) -> BackupKind {
+        if self.flaw.is_some() { BackupKind::Inconsistent } else { BackupKind::Consistent }
+    }
+
+    /// Returns whether the previous backup can add something.
+    pub fn has_gaps(&self) -> bool {
+        !(self.missing_logs.is_empty() && self.missing_coordinators.is_empty())
+    }
+
+    /// Returns the backup. The previous one of this cluster fills its gaps.
+    pub fn finish(self, previous: &Backup) -> Backup {
+        let Self { mut backup, missing_logs, missing_coordinators, .. } = self;
+        backup.logs.extend(missing_logs.into_iter().map(|runs| carry_over(runs, previous)));
+        backup.logs.sort_by_key(|log| log.partition);
+
+        let place = |it: &CoordinatorBackup| (it.topic.clone(), it.partition);
+        let is_missing = |it: &&CoordinatorBackup| missing_coordinators.contains(&place(it));
+        backup.coordinators.extend(previous.coordinators.iter().filter(is_missing).cloned());
+        backup.coordinators.sort_by_key(place);
+
+        let series = backup.logs.iter().filter_map(|log| log.series);
+        let writers = BTreeSet::from_iter(series.map(|series| (series.chain, series.node)));
+        let tails = BTreeSet::from_iter(backup.tails.iter().chain(&previous.tails).copied());
+        let is_needed = |tail: &TailName| writers.contains(&(tail.chain, tail.node));
+        backup.tails = tails.into_iter().filter(is_needed).collect();
+        backup
+    }
+
+    fn check_commits(&mut self, topic: &Topic, reported: &Reported) {
+        for (index, partition) in topic.numbered() {
+            if !reported.quiet.contains(&(index, partition.leader_epoch)) {
+                self.note_flaw(topic, index, "has committed a transaction, or has not reported");
+            }
+        }
+    }
+
+    fn add_coordinators(&mut self, topic: &Topic, reported: &mut Reported) {
+        for (index, partition) in topic.numbered() {
+            let place = (topic.name.clone(), index, partition.leader_epoch);
+            if let Some(coordinator) = reported.coordinators.remove(&place) {
+                self.backup.coordinators.push(coordinator);
+            } else {
+                self.missing_coordinators.insert((place.0, index));
+                self.note_flaw(topic, index, "has not reported its offsets");
+            }
+        }
+    }
+
+    fn add_logs(
+        &mut self,
+        (image, topic): (&Image, &Topic),
+        reported: &mut Reported,
+        is_backed_up: impl Fn(&TopicName) -> bool,
+    ) {
+        for (index, partition) in topic.numbered() {
+            let place = ((topic.id, index), partition.leader_epoch);
+            match reported.logs.remove(&place) {
+                Some(log) => self.backup.logs.push(log),
+                None if is_backed_up(&topic.name) => {
+                    self.add_missing_log(image, place, Coverage::Behind);
+                    self.note_flaw(topic, index, "has no leader, or its uploads are behind");
+                }
+                None => self.add_missing_log(image, place, Coverage::Excluded),
+            }
+        }
+    }
+
+    fn add_missing_log(&mut self, image: &Image, place: (Key, LeaderEpoch), coverage: Coverage) {
+        let remote = image.remote().log(place.0);
+        self.missing_logs.push(LogBackup::of_runs(place, remote, Offset::ZERO, coverage));
+    }
+
+    fn note_flaw(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
+        self.flaw.get_or_insert_with(|| format!("{}-{index} {what}", topic.name));
+    }
+}
+
+/// The reports of all brokers.
+#[derive(Default)]
+struct Reported {
+    logs: BTreeMap<(Key, LeaderEpoch), LogBackup>,
+    coordinators: BTreeMap<(TopicName, PartitionIndex, LeaderEpoch), CoordinatorBackup>,
+    quiet: BTreeSet<(PartitionIndex, LeaderEpoch)>,
+}
+
+/// Returns the state of a partition in the previous backup if that reaches further than its runs, but without deleted records.
+fn carry_over(runs: LogBackup, previous: &Backup) -> LogBackup {
+    let Some(earlier) = previous.log(runs.partition).filter(|it| it.end > runs.end) else {
+        return runs;
+    };
+    if runs.coverage == Coverage::Excluded {
+        let place = (runs.partition, runs.leader_epoch);
+        return LogBackup::of_runs(place, Some(&runs.remote), earlier.end, runs.coverage);
+    }
+    let mut log = earlier.clone();
+    log.remote.apply(&log.remote.admit(RemoteUpdate::start_at(runs.remote.start)));
+    log.tail_start = log.tail_start.max(log.remote.end());
+    if log.coverage == Coverage::Complete {
+        log.coverage = Coverage::Behind;
+    }
+    log
+}

@@ -1,0 +1,208 @@
+//! A backup: the metadata, the groups' offsets, and the names of the objects with the records. `storage/FORMAT.md` has its layout.
+
+mod assembly;
+mod name;
+
+use bytes::Bytes;
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
+use storage::remote::{RemoteLog, RunName, Series, TailName};
+
+pub use self::assembly::{Assembly, BrokerReport};
+pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
+use super::codec::{CodecError, Field, Reader, enums, put_varint, structs};
+use super::{Image, Record, framing};
+
+const MAGIC: &[u8] = b"SWB1";
+const VERSION: u8 = 0;
+
+/// The position of the bytes that the checksum covers. It precedes them.
+const CHECKED_FROM: usize = 8;
+
+/// The content of a backup. An [empty](BackupKind::Empty) one has the default.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Backup {
+    /// The records that create its image from an empty one, without remote logs and chains.
+    pub records: Vec<Record>,
+    /// The partitions of all topics except the coordinators', including those in the trash, in ascending order.
+    pub logs: Vec<LogBackup>,
+    /// The group and share coordinators, in ascending order.
+    pub coordinators: Vec<CoordinatorBackup>,
+    /// The tails that may have batches of those partitions, in ascending order.
+    pub tails: Vec<TailName>,
+}
+
+/// A partition in a backup.
+///
+/// ```text
+/// remote.start       remote.end()    tail_start        end
+///      │───── runs ───────│── lost ──────│─── tails ────│
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogBackup {
+    /// The topic id and the index of the partition.
+    pub partition: (TopicId, PartitionIndex),
+    /// The epoch of the leader that has reported it.
+    pub leader_epoch: LeaderEpoch,
+    /// The log start offset, and the runs.
+    pub remote: RemoteLog,
+    /// The first offset that tails supply. It exceeds the end of `remote` only if the leader had lost records.
+    pub tail_start: Offset,
+    /// The log end offset.
+    pub end: Offset,
+    /// The batches from `tail_start` to `end`. It is `None` if those are equal.
+    pub series: Option<Series>,
+    /// Whether it has all records that the partition had.
+    pub coverage: Coverage,
+}
+
+/// The part of a partition that a backup has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coverage {
+    /// All its records.
+    Complete,
+    /// An earlier state.
+    Behind,
+    /// At most the runs that it had when its topic's settings ended the uploads.
+    Excluded,
+}
+
+/// The offsets that a group or share coordinator has stored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CoordinatorBackup {
+    /// The coordinators' topic.
+    pub topic: TopicName,
+    /// Its partition.
+    pub partition: PartitionIndex,
+    /// The leader epoch in which it has reported them.
+    pub leader_epoch: LeaderEpoch,
+    /// Records that recreate them in an empty partition.
+    pub records: Vec<CoordinatorRecord>,
+}
+
+/// A record in Kafka's layout.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CoordinatorRecord {
+    /// Its key.
+    pub key: Bytes,
+    /// Its value.
+    pub value: Bytes,
+}
+
+structs! {
+    LogBackup { partition, leader_epoch, remote, tail_start, end, series, coverage }
+    CoordinatorBackup { topic, partition, leader_epoch, records }
+    Series { chain, node, number }
+    TailName { chain, node, number, directory_bytes }
+}
+
+enums! {
+    Coverage: "the coverage of a partition" {
+        0 => Complete,
+        1 => Behind,
+        2 => Excluded,
+    }
+}
+
+impl Field for RemoteLog {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.to_updates().put(out);
+    }
+
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let mut log = Self::default();
+        Vec::take(input)?.iter().for_each(|update| log.apply(update));
+        Ok(log)
+    }
+}
+
+impl Field for CoordinatorRecord {
+    fn put(&self, out: &mut Vec<u8>) {
+        for bytes in [&self.key, &self.value] {
+            put_varint(bytes.len() as u64, out);
+            out.extend_from_slice(bytes);
+        }
+    }
+
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let mut take = || {
+            let length = input.count()?;
+            input.bytes(length).map(Bytes::copy_from_slice)
+        };
+        Ok(Self { key: take()?, value: take()? })
+    }
+}
+
+impl Backup {
+    /// Returns the object.
+    pub fn encode(&self) -> Bytes {
+        let mut out = MAGIC.to_vec();
+        out.resize(CHECKED_FROM, 0);
+        out.push(VERSION);
+        self.logs.put(&mut out);
+        self.coordinators.put(&mut out);
+        self.tails.put(&mut out);
+        let features = self.records.iter().filter(|it| matches!(it, Record::Feature(_)));
+        let features = Image::default().apply(&Vec::from_iter(features.cloned()));
+        framing::encode(&self.records, features.features().metadata_version(), &mut out);
+        let checksum = crc32fast::hash(&out[CHECKED_FROM..]);
+        out[MAGIC.len()..CHECKED_FROM].copy_from_slice(&checksum.to_be_bytes());
+        out.into()
+    }
+
+    /// Reads a whole object.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        let input = &mut Reader::new(bytes);
+        if input.bytes(MAGIC.len())? != MAGIC {
+            return Err(CodecError::Invalid("the object is not a backup"));
+        }
+        if u32::take(input)? != crc32fast::hash(&bytes[CHECKED_FROM..]) {
+            return Err(CodecError::Invalid("the checksum of the backup is wrong"));
+        }
+        let version = u8::take(input)?;
+        if version != VERSION {
+            return Err(CodecError::UnknownVersion { what: "the backup", version, known: VERSION });
+        }
+        Ok(Self {
+            logs: Field::take(input)?,
+            coordinators: Field::take(input)?,
+            tails: Field::take(input)?,
+            records: framing::decode(input.bytes(input.left())?)?,
+        })
+    }
+
+    /// Returns a partition.
+    pub fn log(&self, partition: (TopicId, PartitionIndex)) -> Option<&LogBackup> {
+        let at = self.logs.binary_search_by_key(&partition, |log| log.partition).ok()?;
+        self.logs.get(at)
+    }
+
+    /// Returns whether a restore needs a run.
+    pub fn needs_run(&self, name: &RunName) -> bool {
+        self.log(name.partition).is_some_and(|log| log.remote.contains(&name.run))
+    }
+
+    /// Returns whether a restore may need a tail.
+    pub fn needs_tail(&self, name: &TailName) -> bool {
+        self.tails.binary_search(name).is_ok()
+    }
+}
+
+impl LogBackup {
+    /// Returns a partition of which only the runs are known. Without any, it is empty, and ends at `end` or later.
+    pub fn of_runs(
+        (partition, leader_epoch): ((TopicId, PartitionIndex), LeaderEpoch),
+        remote: Option<&RemoteLog>,
+        end: Offset,
+        coverage: Coverage,
+    ) -> Self {
+        let mut remote = remote.cloned().unwrap_or_default();
+        if remote.spans.is_empty() {
+            remote.start = remote.start.max(end);
+        }
+        let end = remote.end();
+        Self { partition, leader_epoch, remote, tail_start: end, end, series: None, coverage }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,138 @@
+use protocol::ids::{NodeId, TimestampMs};
+use storage::remote::{RemoteUpdate, Span, SpanId};
+use uuid::Uuid;
+
+use super::*;
+use crate::metadata::{ClusterRecord, PartitionRecord, RemoteLogRecord, TopicRecord};
+
+const LOGS: (TopicId, PartitionIndex) = (TopicId(Uuid::from_u128(1)), PartitionIndex(0));
+const EPOCH: LeaderEpoch = LeaderEpoch(0);
+const NODE: NodeId = NodeId(3);
+const CHAIN: Uuid = Uuid::from_u128(9);
+
+/// Every later release must read these bytes.
+const GOLDEN: &str = "GOLDEN";
+
+fn name(topic: &str) -> TopicName {
+    TopicName::new(topic).expect("a valid name")
+}
+
+/// Returns a remote log with runs up to offset 90.
+fn runs_from(start: i64) -> RemoteUpdate {
+    let span =
+        Span { id: SpanId { epoch: EPOCH, number: 255 }, first: Offset(10), end: Offset(90) };
+    RemoteUpdate { span: Some((span, EPOCH)), ..RemoteUpdate::start_at(Offset(start)) }
+}
+
+fn image(start: i64) -> Image {
+    let (topic_id, partition) = LOGS;
+    let mut records = Vec::new();
+    for (id, topic) in
+        (1..).zip(["logs", TopicName::CONSUMER_OFFSETS, TopicName::TRANSACTION_STATE])
+    {
+        let id = TopicId(Uuid::from_u128(id));
+        records.push(TopicRecord { id, name: name(topic) }.into());
+        records.push(PartitionRecord::new(id, partition, &[NODE], &[NODE]).into());
+    }
+    records.push(RemoteLogRecord { topic_id, partition, update: Some(runs_from(start)) }.into());
+    Image::default().apply(&records)
+}
+
+fn report() -> BrokerReport {
+    let mut remote = RemoteLog::default();
+    remote.apply(&runs_from(40));
+    let log = LogBackup {
+        end: Offset(99),
+        series: Some(Series { chain: CHAIN, node: NODE, number: 5 }),
+        ..LogBackup::of_runs((LOGS, EPOCH), Some(&remote), Offset::ZERO, Coverage::Complete)
+    };
+    let coordinator = CoordinatorBackup {
+        topic: name(TopicName::CONSUMER_OFFSETS),
+        partition: PartitionIndex(0),
+        leader_epoch: EPOCH,
+        records: vec![CoordinatorRecord { key: "k".into(), value: "v".into() }],
+    };
+    BrokerReport {
+        logs: vec![log],
+        coordinators: vec![coordinator],
+        quiet: vec![(PartitionIndex(0), EPOCH)],
+        tails: vec![TailName { chain: CHAIN, node: NODE, number: 6, directory_bytes: 70 }],
+    }
+}
+
+fn backup() -> Backup {
+    let BrokerReport { logs, coordinators, tails, .. } = report();
+    Backup {
+        records: vec![ClusterRecord { cluster_id: "c".into() }.into()],
+        logs,
+        coordinators,
+        tails,
+    }
+}
+
+#[test]
+fn the_layout_of_a_backup_does_not_change() {
+    let bytes = backup().encode();
+    assert_eq!(format!("{bytes:x}"), GOLDEN);
+    assert_eq!(Backup::decode(&bytes), Ok(backup()));
+}
+
+#[test]
+fn a_backup_that_is_cut_or_damaged_anywhere_is_refused() {
+    let bytes = backup().encode();
+    for at in 0..bytes.len() {
+        let mut damaged = bytes.to_vec();
+        damaged[at] ^= 1;
+        assert!(Backup::decode(&damaged).is_err(), "byte {at}");
+        assert!(Backup::decode(&bytes[..at]).is_err(), "{at} bytes");
+    }
+}
+
+#[test]
+fn only_the_exact_key_of_a_backup_parses() {
+    let key = "backups/a_b/00000000000000000012_0000000000000000000000000000000f_70_consistent";
+    let name = BackupName::parse(key).expect("it is a backup");
+    assert_eq!((name.round, name.time, name.kind), (12, TimestampMs(70), BackupKind::Consistent));
+    for other in [format!("{key}.bak"), key.replace("/00", "/0"), key.replace("a_b/", "")] {
+        assert_eq!(BackupName::parse(&other), None, "{other}");
+    }
+}
+
+#[test]
+fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
+    let kind = |report| Assembly::new(&image(40), vec![report], |_| true).kind();
+    assert_eq!(kind(report()), BackupKind::Consistent);
+    let flaws: [fn(&mut BrokerReport); 6] = [
+        |it| it.logs.clear(),
+        |it| it.coordinators.clear(),
+        |it| it.quiet.clear(),
+        |it| it.logs[0].leader_epoch = LeaderEpoch(-1),
+        |it| it.coordinators[0].leader_epoch = LeaderEpoch(-1),
+        |it| it.quiet[0].1 = LeaderEpoch(-1),
+    ];
+    for (number, flaw) in flaws.into_iter().enumerate() {
+        let mut report = report();
+        flaw(&mut report);
+        assert_eq!(kind(report), BackupKind::Inconsistent, "{number}");
+    }
+}
+
+#[test]
+fn the_previous_backup_fills_the_gaps_without_reviving_deleted_records() {
+    let filled = Assembly::new(&image(60), Vec::new(), |_| true).finish(&backup());
+    assert_eq!((&filled.coordinators, &filled.tails), (&backup().coordinators, &backup().tails));
+    let log = &filled.logs[0];
+    assert_eq!(
+        (log.remote.start, log.end, log.coverage),
+        (Offset(60), Offset(99), Coverage::Behind)
+    );
+}
+
+#[test]
+fn a_topic_without_a_backup_needs_no_leader_and_keeps_no_tail() {
+    let report = BrokerReport { logs: Vec::new(), ..report() };
+    let assembly = Assembly::new(&image(40), vec![report], |_| false);
+    assert_eq!(assembly.kind(), BackupKind::Consistent);
+    let filled = assembly.finish(&backup());
+    assert_eq!((filled.logs[0].end, filled.tails), (Offset(90), Vec::new()));
+}

@@ -1,0 +1,16 @@
+//! TakeBackup: runs one step of a backup, for the broker that takes it.
+
+use bytes::Bytes;
+
+use super::prelude::*;
+
+impl Handler for TakeBackup {
+    const ON_CONTROLLERS: bool = false;
+    const FOR_NODES: bool = true;
+
+    needs!(ClusterAction on Cluster);
+
+    async fn handle(self, from: Sender) -> Result<Bytes, ApiError> {
+        crate::backups::cut::serve(&from.broker, self).await
+    }
+}

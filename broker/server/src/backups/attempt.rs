@@ -1,0 +1,96 @@
+//! An attempt to take a backup: the planner leads all brokers through the [steps](Step).
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use engine::controller::ApiError;
+use engine::metadata::backup::{Assembly, BrokerReport};
+use engine::metadata::codec::{Field, Reader};
+use futures::future::join_all;
+use protocol::extension::TakeBackup;
+use protocol::ids::{NodeId, TopicName};
+use tokio::time::timeout;
+use tracing::debug;
+use uuid::Uuid;
+
+use super::compute;
+use super::cut::{self, Step};
+use super::round::Round;
+use crate::Broker;
+use crate::logs::remote::upload::is_uploaded;
+use crate::peers::Lane;
+
+/// The responses of the brokers to a step.
+pub(super) type Responses = Vec<(NodeId, Bytes)>;
+
+/// An attempt.
+pub(super) struct Attempt<'a> {
+    broker: &'a Arc<Broker>,
+    number: i64,
+    /// The brokers that have ended each step so far.
+    brokers: Vec<NodeId>,
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) fn new(broker: &'a Arc<Broker>) -> Self {
+        let brokers = broker.image().brokers().active().map(|it| it.id).collect();
+        Self { broker, number: broker.platform.random.seed().cast_signed(), brokers }
+    }
+
+    /// Returns a value that stays the same while no log changes, or `None` unless all brokers have responded.
+    pub(super) async fn probe(mut self) -> Option<Responses> {
+        let asked = self.brokers.len();
+        Some(self.run(Step::Probe, Uuid::nil()).await).filter(|all| all.len() == asked)
+    }
+
+    /// Lets the brokers note their cuts.
+    pub(super) async fn cut(&mut self) {
+        for step in [Step::Hold, Step::Offsets, Step::Ends, Step::Compare] {
+            self.run(step, Uuid::nil()).await;
+        }
+    }
+
+    /// Lets the brokers write their tails, and combines their reports. The round must have begun after the cut.
+    pub(super) async fn assemble(mut self, round: &Round) -> Result<Assembly, ApiError> {
+        let responses = self.run(Step::Report, round.chain).await;
+        let (broker, image) = (Arc::clone(self.broker), Arc::clone(&round.image));
+        let assemble = move || {
+            let decode = |(_, bytes): &(_, Bytes)| BrokerReport::take(&mut Reader::new(bytes)).ok();
+            let is_backed_up = |name: &TopicName| {
+                is_uploaded(name, &broker.partitions.resolve_topic(&image, name))
+            };
+            Assembly::new(&image, responses.iter().filter_map(decode).collect(), is_backed_up)
+        };
+        compute(self.broker, assemble).await
+    }
+
+    /// Runs a step on all brokers. One that fails takes no further part.
+    async fn run(&mut self, step: Step, chain: Uuid) -> Responses {
+        let round = self.broker.image().remote().last_number().cast_signed();
+        let request = TakeBackup { step: step as i8, attempt: self.number, chain, round };
+        let results = join_all(self.brokers.iter().map(|to| self.call(*to, step, &request))).await;
+        let mut responses = Vec::new();
+        for (broker, result) in self.brokers.drain(..).zip(results) {
+            match result {
+                Ok(response) => responses.push((broker, response)),
+                Err(error) => {
+                    debug!(%broker, ?step, %error, "a broker has failed a step of a backup")
+                }
+            }
+        }
+        self.brokers.extend(responses.iter().map(|(broker, _)| *broker));
+        responses
+    }
+
+    async fn call(&self, to: NodeId, step: Step, request: &TakeBackup) -> Result<Bytes, String> {
+        // This broker may be unable to reach its own advertised address.
+        if to == self.broker.node_id {
+            return cut::serve(self.broker, request.clone()).await.map_err(|it| it.to_string());
+        }
+        let (peers, task) = (&self.broker.peers, ("backups", Lane::Shared));
+        let call = Box::pin(peers.call_patiently(task, to, (request, 0), step.limit()));
+        let reply = timeout(step.limit(), call).await.map_err(|late| late.to_string())?;
+        let reply = reply.map_err(|code| code.to_string())?;
+        reply.content.ok_or_else(|| reply.error_message.unwrap_or_default().to_string())
+    }
+}

@@ -1,0 +1,183 @@
+//! A broker's part in a backup: it notes a *cut* through its logs, and then writes their tails.
+//!
+//! A cut is consistent if no transaction commits while it is noted. The planner begins each [`Step`] only after all brokers have ended
+//! the previous one. Delaying the commits makes that likely, but only the comparison in [`Step::Compare`] makes it safe.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::controller::ApiError;
+use engine::metadata::backup::BrokerReport;
+use engine::metadata::codec::Field;
+use parking_lot::Mutex;
+use protocol::ErrorCode;
+use protocol::extension::TakeBackup;
+use protocol::ids::TopicName;
+use tokio::time::{Instant, timeout};
+use uuid::Uuid;
+
+use super::listing::Listing;
+use super::{compute, panicked, require_bucket};
+use crate::Broker;
+use crate::coordinators::commit_hold::CommitHold;
+use crate::logs::remote::bucket::Bucket;
+use crate::logs::remote::tails::{LogCut, Tails};
+
+/// The topic of a schema registry. It is noted last, so that a backup has the schema of each record.
+const SCHEMAS: &str = "_schemas";
+
+/// The time after which the cut of a silent planner is dropped, with the segments that it keeps alive.
+const ABANDONED_AFTER: Duration = Duration::from_secs(30);
+
+/// The steps of a backup, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Returns a number that stays the same while no log changes. An idle cluster needs no further step.
+    Probe,
+    /// Delays new commits, and waits for those that are writing their markers.
+    Hold,
+    /// Notes the offsets of groups. They precede the records, so a restored group may repeat records, but skips none.
+    Offsets,
+    /// Notes the ends of the logs.
+    Ends,
+    /// Notes the end of the schemas, checks that no transaction has committed, and ends the delay.
+    Compare,
+    /// Writes the tails, and returns a [`BrokerReport`].
+    Report,
+}
+
+impl Step {
+    const ALL: [Self; 6] =
+        [Self::Probe, Self::Hold, Self::Offsets, Self::Ends, Self::Compare, Self::Report];
+
+    /// Returns the time that a broker may take.
+    pub(super) fn limit(self) -> Duration {
+        Duration::from_secs(if self == Self::Report { 300 } else { 5 })
+    }
+}
+
+/// The state of a broker between the steps.
+#[derive(Debug, Default)]
+pub(super) struct Cuts {
+    current: Mutex<Option<Cut>>,
+    tails: tokio::sync::Mutex<Tails>,
+    /// The number of probes that have found a change.
+    changes: AtomicU64,
+}
+
+#[derive(Debug)]
+struct Cut {
+    attempt: i64,
+    began: Instant,
+    /// The last step that has ended.
+    step: Step,
+    hold: Option<CommitHold>,
+    logs: Vec<LogCut>,
+    report: BrokerReport,
+}
+
+impl Cuts {
+    pub(super) fn drop_abandoned(&self) {
+        let abandoned = self.current.lock().take_if(|cut| cut.began.elapsed() > ABANDONED_AFTER);
+        drop(abandoned);
+    }
+
+    /// Takes the cut of an attempt, if `step` is its next one.
+    fn take(&self, attempt: i64, step: Step) -> Result<Cut, ApiError> {
+        let fits = |cut: &mut Cut| cut.attempt == attempt && cut.step as i8 + 1 == step as i8;
+        let taken = self.current.lock().take_if(fits);
+        taken.ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, "another backup has begun"))
+    }
+}
+
+/// Runs one step.
+pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<Bytes, ApiError> {
+    let bucket = require_bucket(broker)?;
+    let step = Step::ALL.into_iter().find(|step| *step as i8 == request.step);
+    let step = step.ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, "unknown step"))?;
+    let work = async {
+        match step {
+            Step::Probe => probe(broker).await,
+            Step::Report => {
+                let cut = broker.backups.cuts.take(request.attempt, step)?;
+                report(broker, bucket, request.chain, cut).await
+            }
+            _ => advance(broker, &request, step).await.map(|()| Bytes::new()),
+        }
+    };
+    let late = |_| ApiError::new(ErrorCode::RequestTimedOut, "the step has taken too long");
+    timeout(step.limit(), Box::pin(work)).await.map_err(late)?
+}
+
+async fn probe(broker: &Arc<Broker>) -> Result<Bytes, ApiError> {
+    let count = |broker: &Arc<Broker>| {
+        let (changes, is_new) = (&broker.backups.cuts.changes, broker.partitions.take_changes());
+        changes.fetch_add(is_new.into(), Ordering::SeqCst) + u64::from(is_new)
+    };
+    let changes = broker.blocking(count).await.map_err(|error| panicked(&error))?;
+    Ok(Bytes::copy_from_slice(&changes.to_be_bytes()))
+}
+
+async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Result<(), ApiError> {
+    let cuts = &broker.backups.cuts;
+    let cut = if step == Step::Hold {
+        begin(broker, request).await
+    } else {
+        let cut = cuts.take(request.attempt, step)?;
+        broker.blocking(move |it| note(it, cut, step)).await.map_err(|error| panicked(&error))?
+    };
+    let replaced = cuts.current.lock().replace(cut);
+    drop(replaced);
+    Ok(())
+}
+
+async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
+    // An older image may name runs that the last sweep has deleted.
+    let (mut images, round) = (broker.controller.subscribe(), request.round.cast_unsigned());
+    let is_fresh = images.wait_for(|image| image.remote().last_number() >= round);
+    drop(is_fresh.await);
+    Cut {
+        attempt: request.attempt,
+        began: Instant::now(),
+        step: Step::Hold,
+        hold: Some(broker.hold_commits().await),
+        logs: Vec::new(),
+        report: BrokerReport::default(),
+    }
+}
+
+/// Blocks.
+fn note(broker: &Broker, mut cut: Cut, step: Step) -> Cut {
+    let is_schemas = |topic: &TopicName| topic.as_str() == SCHEMAS;
+    match step {
+        Step::Offsets => cut.report.coordinators = broker.back_up_coordinators(),
+        Step::Ends => cut.logs = broker.partitions.cut_logs(|topic| !is_schemas(topic)),
+        _ => {
+            cut.report.quiet = cut.hold.take().map(CommitHold::release).unwrap_or_default();
+            cut.logs.extend(broker.partitions.cut_logs(is_schemas));
+        }
+    }
+    Cut { step, ..cut }
+}
+
+async fn report(
+    broker: &Arc<Broker>,
+    bucket: &Bucket,
+    chain: Uuid,
+    Cut { logs, mut report, .. }: Cut,
+) -> Result<Bytes, ApiError> {
+    // The first backup of the cluster may have arrived since the last listing.
+    if !bucket.is_own() && Listing::fetch(bucket).await?.has_own(broker.image().remote()) {
+        bucket.set_own(true);
+    }
+    let mut tails = broker.backups.cuts.tails.lock().await;
+    (report.logs, report.tails) = tails.write(&broker.partitions, chain, logs).await;
+    let encode = move || {
+        let mut out = Vec::new();
+        report.put(&mut out);
+        out.into()
+    };
+    compute(broker, encode).await
+}
