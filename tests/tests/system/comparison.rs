@@ -45,6 +45,7 @@ suites!(
     startup,
     tester,
     throughput,
+    tiers,
     transactions,
 );
 
