@@ -2,6 +2,7 @@
 //!
 //! - An item counts from the start of its load. All fit into the capacity, unless a single one is larger.
 //! - A load for a waiting reader may exceed a tiny cache, up to [`Limits::floor`]. Otherwise one hung load would stop all reads.
+//! - Passed items go once three quarters are in use. The allocator keeps freed memory for a second, and that needs room too.
 //! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
 //! - A tenant loads only within its share, in which the items that it has passed do not count.
 //! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is slow, but makes progress.
@@ -231,6 +232,11 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
                 None => return Room::Refused,
             };
         }
+        while exceeds(self.used, bytes, capacity - capacity / 4)
+            && let Some((_, key)) = self.oldest_passed()
+        {
+            self.unlink(key);
+        }
         while exceeds(self.used, bytes, capacity) {
             let all = || self.holders.values();
             let of_largest = || {
@@ -238,9 +244,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
                 let offers = yielding.filter_map(|it| Some((it.held, it.least_needed()?)));
                 offers.max().map(|(_, victim)| victim)
             };
-            let passed = all().filter_map(|it| it.oldest(Claim::Passed)).min();
-            let stale = || all().filter_map(|it| it.stale(now)).min();
-            let victim = passed.or_else(stale).or_else(of_largest);
+            let victim = all().filter_map(|it| it.stale(now)).min().or_else(of_largest);
             match victim {
                 Some((_, key)) => self.unlink(key),
                 None if fits_floor(self.used) => break,
@@ -249,6 +253,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
             };
         }
         Room::Made
+    }
+
+    fn oldest_passed(&self) -> Option<(Instant, K)> {
+        self.holders.values().filter_map(|holder| holder.oldest(Claim::Passed)).min()
     }
 
     fn queued_by(&self, tenant: &Tenant) -> usize {
@@ -394,6 +402,17 @@ mod tests {
         cache.request("ada", Claim::Awaited, [9]);
         assert_eq!(cache.load(40, START), [9]);
         assert_eq!(Vec::from_iter(cache.0.range(0..=3).map(|(key, ())| key)), [0, 2, 3]);
+    }
+
+    #[test]
+    fn passed_items_leave_a_quarter_of_the_cache_free() {
+        let mut cache = Small::default();
+        for key in 0..10 {
+            cache.request("ada", Claim::Awaited, [key]);
+            assert_eq!(cache.load(40, START), [key]);
+            cache.claim("ada", Claim::Passed, key);
+        }
+        assert_eq!(Vec::from_iter(cache.0.range(0..=9).map(|(key, ())| key)), [7, 8, 9]);
     }
 
     #[test]
