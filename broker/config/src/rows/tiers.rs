@@ -35,7 +35,7 @@ section! {
     /// Sapwood-specific.
     object_bytes: Count<i32> = "remote.object.bytes", "33554432", between(65_536, 1_073_741_824), READ_ONLY;
     /// The maximum memory for records that were read from the store, in bytes. It is allocated on use. Sapwood-specific.
-    cache_bytes: Count<i64> = "remote.cache.bytes", "268435456", at_least(0), READ_ONLY;
+    cache_bytes: Count<i64> = "remote.cache.bytes", "268435456", at_least(16_777_216), READ_ONLY;
     /// The interval between backups, in milliseconds. Sapwood-specific.
     backup_interval: Ms<i64> = "remote.backup.interval.ms", "60000", at_least(1), READ_ONLY;
     /// The time for which one backup of each hour is kept, in milliseconds. Deleted records stay in the store for that time.

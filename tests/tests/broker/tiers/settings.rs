@@ -55,6 +55,13 @@ async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
     log.assert_has(HISTORY..END).await;
 }
 
+#[test]
+fn a_cache_that_is_too_small_for_reads_is_refused() {
+    let started = Sapwood::start_with(|it| _ = it.set("remote.cache.bytes", "1048576"));
+    let error = started.map(drop).expect_err("the broker does not start");
+    assert!(format!("{error:#}").contains("remote.cache.bytes"), "{error:#}");
+}
+
 /// Clients do not see the feature. But once it is enabled, level 0 is a downgrade, and so an upgrade to it is refused.
 async fn is_feature_enabled(log: &Log) -> bool {
     let changes = [FeatureChange { name: REMOTE_VERSION.into(), level: 0 }];

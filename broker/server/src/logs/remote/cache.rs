@@ -48,8 +48,6 @@ use crate::telemetry::Metrics;
 
 /// The minimum time between two log lines about missing runs. Consumers retry without end.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
-/// The memory for the loads of waiting readers, if `remote.cache.bytes` is less.
-const FLOOR_BYTES: usize = 8 << 20;
 
 /// The pieces of runs that readers need, within `remote.cache.bytes`.
 #[derive(Debug)]
@@ -175,8 +173,7 @@ impl Cache {
     /// Divides the cache among the tenants that read. An eighth stays for the next one, who should not have to wait for room.
     fn limits(&self, state: &State) -> Limits {
         let capacity = self.settings.load().broker().remote.cache_bytes;
-        let share = (capacity - capacity / 8) / state.streams.tenants().max(1);
-        Limits { capacity, share, floor: if capacity < FLOOR_BYTES { FLOOR_BYTES } else { 0 } }
+        Limits { capacity, share: (capacity - capacity / 8) / state.streams.tenants().max(1) }
     }
 }
 

@@ -1,7 +1,6 @@
 //! The inventory of the cache: decides which load starts next, and which items make room for it. It does no I/O.
 //!
 //! - An item counts from the start of its load. All fit into the capacity, unless a single one is larger.
-//! - A load for a waiting reader may exceed a tiny cache, up to [`Limits::floor`]. Otherwise one hung load would stop all reads.
 //! - Passed items go once three quarters are in use. The allocator keeps freed memory for a second, and that needs room too.
 //! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
 //! - A tenant loads only within its share, in which the items that it has passed do not count.
@@ -56,8 +55,6 @@ pub(super) enum Claim {
 pub(super) struct Limits {
     pub(super) capacity: usize,
     pub(super) share: usize,
-    /// The memory that loads for waiting readers may fill in any case, once nothing can be evicted.
-    pub(super) floor: usize,
 }
 
 #[derive(Debug)]
@@ -220,17 +217,13 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     fn make_room(
         &mut self,
         (tenant, bytes, is_awaited): (&Tenant, usize, bool),
-        Limits { capacity, share, floor }: Limits,
+        Limits { capacity, share }: Limits,
         now: Instant,
     ) -> Room {
-        let fits_floor = |used: usize| is_awaited && used + bytes <= floor;
         while let Some(own) = self.holders.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
             let victim = own.stale(now).or_else(|| own.least_needed().filter(|_| is_awaited));
-            match victim {
-                Some((_, key)) => self.unlink(key),
-                None if fits_floor(own.held) => break,
-                None => return Room::Refused,
-            };
+            let Some((_, key)) = victim else { return Room::Refused };
+            self.unlink(key);
         }
         while exceeds(self.used, bytes, capacity - capacity / 4)
             && let Some((_, key)) = self.oldest_passed()
@@ -245,12 +238,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
                 offers.max().map(|(_, victim)| victim)
             };
             let victim = all().filter_map(|it| it.stale(now)).min().or_else(of_largest);
-            match victim {
-                Some((_, key)) => self.unlink(key),
-                None if fits_floor(self.used) => break,
-                None if is_awaited => return Room::Reserved,
-                None => return Room::Refused,
+            let Some((_, key)) = victim else {
+                return if is_awaited { Room::Reserved } else { Room::Refused };
             };
+            self.unlink(key);
         }
         Room::Made
     }
@@ -371,7 +362,7 @@ mod tests {
 
         /// Starts all loads that fit, then finishes them, and returns their keys.
         fn load(&mut self, share: usize, now: Instant) -> Vec<u32> {
-            let next = || Some(self.0.start_next(Limits { capacity: 40, share, floor: 0 }, now)?.0);
+            let next = || Some(self.0.start_next(Limits { capacity: 40, share }, now)?.0);
             let started = Vec::from_iter(std::iter::from_fn(next));
             assert!(self.0.used_bytes() <= 40);
             for key in &started {
@@ -441,23 +432,9 @@ mod tests {
         cache.request("ada", Claim::Ahead, 0..2);
         cache.load(20, START);
         cache.0.request((9, (), 100), &tenant("bob"), Claim::Awaited, START);
-        let limits = Limits { capacity: 40, share: 20, floor: 0 };
+        let limits = Limits { capacity: 40, share: 20 };
         assert_eq!(cache.0.start_next(limits, START), Some((9, 100)));
         assert_eq!(cache.0.used_bytes(), 100);
-    }
-
-    #[test]
-    fn a_hung_load_in_a_cache_without_capacity_stops_no_other_reader() {
-        let (mut cache, limits) = (Small::default(), Limits { capacity: 0, share: 0, floor: 30 });
-        let mut start = |user: &str, claim: Claim, key: u32| {
-            cache.request(user, claim, [key]);
-            cache.0.start_next(limits, START).map(|(started, _)| started)
-        };
-        assert_eq!(start("ada", Claim::Awaited, 0), Some(0));
-        assert_eq!(start("ada", Claim::Ahead, 1), None, "read-ahead stays within the capacity");
-        assert_eq!(start("ada", Claim::Awaited, 2), Some(2));
-        assert_eq!(start("bob", Claim::Awaited, 3), Some(3));
-        assert_eq!(start("bob", Claim::Awaited, 4), None, "the floor is a limit too");
     }
 
     #[test]

@@ -275,8 +275,7 @@ mod tests {
         }
 
         fn load(&mut self) {
-            let limits = Limits { capacity: 1 << 30, share: 1 << 30, floor: 0 };
-            let now = Instant::default();
+            let (limits, now) = (Limits { capacity: 1 << 30, share: 1 << 30 }, Instant::default());
             while let Some((key, bytes)) = self.inventory.start_next(limits, now) {
                 let Some(Slot { content: Content::Pending { load, .. }, .. }) =
                     self.inventory.get(key)
