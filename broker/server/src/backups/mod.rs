@@ -9,6 +9,7 @@
 //! | `attempt` | the planner's part in one backup |
 //! | `cut` | each broker's part in it |
 //! | `sweep` | finding and deleting garbage |
+//! | `gaps` | the runs that the sweep finds missing |
 //! | `admin` | the requests of operators |
 //! | `state` | the state of the store, for `sapwood doctor` and the console |
 //! | `probe` | the test object of `sapwood doctor` |
@@ -16,6 +17,7 @@
 pub(crate) mod admin;
 mod attempt;
 pub(crate) mod cut;
+mod gaps;
 mod listing;
 mod planner;
 pub(crate) mod probe;

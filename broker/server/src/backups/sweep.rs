@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use super::listing::Listing;
 use super::round::{Chain, Round};
-use super::{REQUESTS_MAX, compute, store_failed};
+use super::{REQUESTS_MAX, compute, gaps, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
@@ -62,15 +62,20 @@ pub(super) fn is_due(last: TimestampMs, date: TimestampMs, interval: Duration) -
     last.get() / interval_ms != date.get() / interval_ms
 }
 
-/// Returns the keys of the objects that may be deleted.
+/// Returns the keys of the objects that may be deleted, and reports the runs that are missing.
 pub(super) async fn find_garbage(
     broker: &Broker,
     bucket: &Bucket,
     chain: &mut Chain,
 ) -> Result<Vec<String>, ApiError> {
+    let before = broker.image();
     let mut objects = bucket.list(RUNS_PREFIX).await.map_err(store_failed)?;
     objects.extend(bucket.list(TAILS_PREFIX).await.map_err(store_failed)?);
-    let mut candidates = compute(broker, move || Candidates::among(&objects)).await?;
+    let compare = move || {
+        let listed = Candidates::among(&objects);
+        (gaps::find(before.remote(), &listed.runs), listed)
+    };
+    let (missing, mut candidates) = compute(broker, compare).await?;
 
     let listing = Listing::fetch(bucket).await?;
     for name in listing.backups().keys() {
@@ -83,6 +88,7 @@ pub(super) async fn find_garbage(
         let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
         return Err(ApiError::new(ErrorCode::PolicyViolation, message));
     }
+    gaps::report(broker, &missing, &round.image);
     compute(broker, move || candidates.garbage(&round)).await
 }
 

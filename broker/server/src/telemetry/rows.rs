@@ -126,7 +126,7 @@ counted! {
     remote_cache_misses: Counter = "sapwood_remote_cache_misses_total";
     /// The memory of the cache for the object store, including loads in progress. `remote.cache.bytes` limits it.
     remote_cache_bytes: Gauge = "sapwood_remote_cache_bytes";
-    /// Attempts to read records whose run is missing or damaged in the object store. Consumers cannot get past them.
+    /// The times that a read or a sweep has found a run missing or damaged in the object store.
     remote_missing_runs: Counter = "sapwood_remote_missing_runs_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";

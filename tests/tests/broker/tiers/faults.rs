@@ -107,6 +107,22 @@ async fn a_missing_or_damaged_run_is_a_retriable_error_until_it_is_trimmed() {
     tiered.log.assert_has(start..END).await;
 }
 
+#[test]
+fn the_sweep_reports_a_missing_run_that_nobody_reads() {
+    let folder = Folder::create();
+    let tiered = Tiered::start(&folder);
+    tiered.log.create("-p 1");
+    tiered.log.write(0..HISTORY);
+    let run = wait::until("the uploads", LIMIT, || folder.run_names().get(2).copied());
+    let key = run.expect("the topic is backed up").key();
+    tiered.await_sweeps();
+    assert_eq!(tiered.metric("missing_runs_total"), 0);
+
+    fs::remove_file(folder.root().join(key)).expect("the run is removed");
+    let is_reported = || (tiered.metric("missing_runs_total") > 0).then_some(());
+    wait::until("the report", LIMIT, is_reported).expect("the sweep misses the run");
+}
+
 #[tokio::test]
 async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
     let folder = Folder::create();
