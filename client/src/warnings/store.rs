@@ -33,7 +33,7 @@ impl Store {
             ),
             Some(state) if state.is_read_only => return None,
             Some(state) if !state.is_confirmed => (
-                "the broker has found no backup of this cluster there, so it uploads nothing".to_owned(),
+                "the broker has found no backup of this cluster there that it may read, so it uploads nothing".to_owned(),
                 "check remote.store.url, the credentials, and that a folder is mounted and shared; if the bucket has been emptied for good, run `sapwood cluster backups claim`",
             ),
             Some(state) if state.partitions_behind > 0 => (

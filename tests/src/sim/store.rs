@@ -52,6 +52,8 @@ pub(super) enum StoreFault {
     Slow,
     /// Every request is refused, as if a permission were missing.
     Refuses,
+    /// Only GET requests are refused.
+    RefusesReads,
     /// Half of the requests get a 503.
     Overloaded,
     /// Half of the requests take effect, and then fail.
@@ -149,6 +151,7 @@ struct Access {
     life: MemDisk,
 }
 
+const GET: &str = "GET requests";
 const PUT: &str = "PUT requests";
 
 impl Access {
@@ -169,7 +172,10 @@ impl Access {
         bucket.delay(latency).await;
         let result = match fault {
             None | Some(StoreFault::Slow) => bucket.apply(effect),
-            Some(StoreFault::Refuses) => Err(error(Refused, "403 Forbidden")),
+            Some(StoreFault::RefusesReads) if kind != GET => bucket.apply(effect),
+            Some(StoreFault::Refuses | StoreFault::RefusesReads) => {
+                Err(error(Refused, "403 Forbidden"))
+            }
             Some(StoreFault::Overloaded) => Err(error(Unavailable, "503 Slow Down")),
             Some(StoreFault::LosesResponses) => {
                 bucket.apply(effect).and(Err(error(Unavailable, "the connection was reset")))
@@ -216,7 +222,7 @@ impl Store for Access {
         range: Range<u64>,
     ) -> BoxFuture<'a, Result<Bytes, StoreError>> {
         let owned = key.to_owned();
-        Box::pin(self.request(("GET requests", key), move |objects| {
+        Box::pin(self.request((GET, key), move |objects| {
             let missing = || error(StoreErrorKind::NotFound, "404 Not Found");
             let content = objects.get(&owned).ok_or_else(missing)?;
             let within = |position: u64| position.min(content.len() as u64) as usize;

@@ -18,8 +18,7 @@ use protocol::ids::TopicName;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
-use super::listing::Listing;
-use super::{compute, panicked, require_bucket};
+use super::{compute, confirmation, panicked, require_bucket};
 use crate::Broker;
 use crate::coordinators::commit_hold::CommitHold;
 use crate::logs::remote::bucket::Bucket;
@@ -169,8 +168,8 @@ async fn report(
     Cut { logs, mut report, .. }: Cut,
 ) -> Result<Bytes, ApiError> {
     // The first backup of the cluster may have arrived since the last listing.
-    if !bucket.is_own() && Listing::fetch(bucket).await?.has_own(broker.image().remote()) {
-        bucket.set_own(true);
+    if !bucket.is_own() {
+        confirmation::check(broker, bucket).await?;
     }
     let mut tails = broker.backups.cuts.tails.lock().await;
     (report.logs, report.tails) = tails.write(&broker.partitions, chain, logs).await;

@@ -3,7 +3,8 @@
 //! | module | subject |
 //! |---|---|
 //! | `listing` | the backups in the bucket, and the rules that follow from them |
-//! | `watch` | the task of each broker, which checks that it has the right bucket |
+//! | `confirmation` | the check that a broker has the right bucket, and may read it |
+//! | `watch` | the task of each broker, which repeats that check |
 //! | `planner` | the further work of the live broker with the lowest id |
 //! | `round` | the rounds and chains, which the metadata numbers |
 //! | `attempt` | the planner's part in one backup |
@@ -16,6 +17,7 @@
 
 pub(crate) mod admin;
 mod attempt;
+mod confirmation;
 pub(crate) mod cut;
 mod gaps;
 mod listing;
@@ -36,6 +38,7 @@ use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 use tokio::task::JoinError;
 
+use self::confirmation::ReadAccess;
 use self::cut::Cuts;
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
@@ -54,6 +57,7 @@ pub(crate) struct Backups {
     foreign: AtomicUsize,
     /// Lets one request of an operator use the store at a time.
     turn: tokio::sync::Mutex<()>,
+    read_access: tokio::sync::Mutex<ReadAccess>,
     cuts: Cuts,
 }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use engine::controller::ApiError;
 use tokio::time::timeout;
-use tracing::{debug, info, warn};
+use tracing::{debug, warn};
 
+use super::confirmation;
 use super::listing::Listing;
 use super::planner::Planner;
 use crate::Broker;
@@ -74,12 +75,9 @@ impl Watch {
     }
 
     async fn work(&mut self) -> Result<(), ApiError> {
-        let listing = Listing::fetch(&self.bucket).await?;
         let was_own = self.bucket.is_own();
-        self.note_own(&listing);
-        if was_own && !self.bucket.is_own() {
-            self.broker.partitions.forget_listings();
-        }
+        let listing = confirmation::check(&self.broker, &self.bucket).await?;
+        self.note_own(&listing, was_own);
         self.note_foreign(&listing);
         match &mut self.planner {
             Some(planner) => planner.work(&listing).await,
@@ -87,19 +85,12 @@ impl Watch {
         }
     }
 
-    fn note_own(&mut self, listing: &Listing) {
-        let (image, was_own) = (self.broker.image(), self.bucket.is_own());
-        // A rehearsal writes no backup, and the original lets those that it knows expire.
-        let is_rehearsal = self.bucket.check_writable().is_err() && !listing.backups().is_empty();
-        let is_own = is_rehearsal || listing.has_own(image.remote());
-        self.bucket.set_own(is_own);
-        if is_own {
-            if !was_own {
-                info!("the object store has a backup of this cluster");
-            }
+    fn note_own(&mut self, listing: &Listing, was_own: bool) {
+        if confirmation::evidence(&self.broker, &self.bucket, listing).is_some() {
             self.has_warned = false;
             return;
         }
+        let image = self.broker.image();
         // The first backup takes a moment, and waits for a rolling upgrade.
         let is_overdue = self.retry == RETRY_MAX && !image.remote().is_empty();
         if !self.has_warned && (was_own || is_overdue || !listing.allows_backup(&image)) {

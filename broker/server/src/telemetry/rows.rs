@@ -275,7 +275,7 @@ observed! {
     BACKUP_AGE: Gauge [] = "sapwood_remote_backup_age_seconds";
     /// Backups of other clusters in the object store. While there is one, this cluster deletes no records there.
     FOREIGN_BACKUPS: Gauge [] = "sapwood_remote_foreign_backups";
-    /// 1 if this broker uploads nothing because it has not found a backup of its cluster in the object store, otherwise 0.
+    /// 1 if this broker uploads nothing because it cannot read a backup of its cluster in the object store, otherwise 0.
     STORE_UNCONFIRMED: Gauge [] = "sapwood_remote_store_unconfirmed";
 
     /// 1 if this node is the active controller, otherwise 0.

@@ -31,6 +31,8 @@ pub(super) enum Case {
     StaleOffload,
     /// Local retention is shortened while the bucket looks empty.
     Unmounted,
+    /// The store begins to refuse reads, and still does after a restart.
+    Unreadable,
     /// Requests to the store take longer than a share group's locks last.
     SlowQueue,
     /// Single fetches meet a slow store, as those of links and of the console do.
@@ -49,7 +51,7 @@ pub(super) enum Step {
     Offloaded,
 }
 
-pub(super) const CASES: [Case; 13] = [
+pub(super) const CASES: [Case; 14] = [
     Case::Pressure(&[2]),
     Case::Pressure(&[1, 2, 3]),
     Case::PressureWithoutStore,
@@ -63,6 +65,7 @@ pub(super) const CASES: [Case; 13] = [
     Case::Kill(Step::Stored),
     Case::Kill(Step::Committed),
     Case::Kill(Step::Offloaded),
+    Case::Unreadable,
 ];
 
 const SETTINGS: &[&str] = &[
@@ -99,6 +102,7 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
         Case::Budget => Box::pin(scene.budget()).await,
         Case::StaleOffload => Box::pin(scene.stale_offload()).await,
         Case::Unmounted => Box::pin(scene.unmounted()).await,
+        Case::Unreadable => Box::pin(scene.unreadable()).await,
         Case::SlowQueue => Box::pin(scene.slow_queue()).await,
         Case::SlowPeeks => Box::pin(scene.slow_peeks()).await,
         Case::DeadLetter => Box::pin(scene.dead_letter()).await,
@@ -183,6 +187,22 @@ impl<'a> Scene<'a> {
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
         ensure!(!self.has_offloaded(), "records leave the disk although the bucket looks empty");
+        self.stage.world.bucket.heal();
+        self.offload_all().await
+    }
+
+    async fn unreadable(&mut self) -> Result<()> {
+        self.upload().await?;
+        self.stage.world.bucket.fail(StoreFault::RefusesReads, HOUR);
+        // A broker reads a backup every ten minutes.
+        sleep(HOUR / 5).await;
+        self.set("local.retention.ms", "1").await?;
+        sleep(PROMPTLY).await;
+        ensure!(!self.has_offloaded(), "records leave the disk although reads are refused");
+        self.stage.crash_all(Crash::Killed);
+        self.stage.start_stopped().await?;
+        sleep(PATIENCE).await;
+        ensure!(!self.has_offloaded(), "a new process trusts a store that it cannot read");
         self.stage.world.bucket.heal();
         self.offload_all().await
     }

@@ -42,13 +42,13 @@ impl Bucket {
         }
     }
 
-    /// Returns whether a backup of this cluster was last seen there, so that listings can be trusted. Otherwise the URL may be wrong,
-    /// or the folder not mounted.
+    /// Returns whether a backup of this cluster was last seen and read there, so that listings can be trusted. Otherwise the URL may be
+    /// wrong, the folder not mounted, or a permission missing.
     pub(crate) fn is_own(&self) -> bool {
         self.is_own.load(Ordering::Relaxed)
     }
 
-    /// Notes whether a listing has shown a backup of this cluster.
+    /// Notes the result of a check for a backup of this cluster.
     pub(crate) fn set_own(&self, is_own: bool) {
         self.is_own.store(is_own, Ordering::Relaxed);
     }

@@ -1,0 +1,79 @@
+//! The rule that confirms a bucket: it has a backup of this cluster, and this broker may read it.
+//!
+//! Without the read, a missing permission would show only once the store has the last copy of some records.
+
+use std::time::Duration;
+
+use engine::controller::ApiError;
+use engine::metadata::backup::BackupName;
+use platform::StoreErrorKind;
+use tokio::time::Instant;
+use tracing::{info, warn};
+
+use super::listing::Listing;
+use crate::Broker;
+use crate::logs::remote::bucket::Bucket;
+
+/// The time after a successful read in which no other one follows.
+const READ_INTERVAL: Duration = Duration::from_secs(600);
+
+const READ_BYTES: u64 = 4;
+
+/// The last answer of the store to a read of a backup.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum ReadAccess {
+    #[default]
+    Unknown,
+    Granted(Instant),
+    Refused,
+}
+
+impl ReadAccess {
+    async fn refresh(&mut self, bucket: &Bucket, backup: &BackupName) {
+        if matches!(*self, Self::Granted(at) if at.elapsed() < READ_INTERVAL) {
+            return;
+        }
+        match bucket.get(&backup.key(), 0..READ_BYTES).await {
+            Ok(_) => *self = Self::Granted(Instant::now()),
+            Err(error) if error.kind == StoreErrorKind::Refused => {
+                if !matches!(*self, Self::Refused) {
+                    warn!(%error, "the object store refuses reads, so this broker uploads nothing, and keeps all local records");
+                }
+                *self = Self::Refused;
+            }
+            // The backup has expired since the listing, or the store is away. The next check tries again.
+            Err(_) => {}
+        }
+    }
+}
+
+/// Lists the backups, and notes whether the bucket is [confirmed](Bucket::is_own).
+pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, ApiError> {
+    // Checks take turns, so that an older listing never overrules a newer one.
+    let mut access = broker.backups.read_access.lock().await;
+    let listing = Listing::fetch(bucket).await?;
+    let backup = evidence(broker, bucket, &listing);
+    if let Some(backup) = backup {
+        access.refresh(bucket, backup).await;
+    }
+    let was_own = bucket.is_own();
+    let is_own = backup.is_some() && matches!(*access, ReadAccess::Granted(_));
+    bucket.set_own(is_own);
+    if is_own && !was_own {
+        info!("the object store has a backup of this cluster");
+    } else if was_own && !is_own {
+        broker.partitions.forget_listings();
+    }
+    Ok(listing)
+}
+
+/// Returns the newest backup that shows the bucket to be this cluster's.
+pub(super) fn evidence<'a>(
+    broker: &Broker,
+    bucket: &Bucket,
+    listing: &'a Listing,
+) -> Option<&'a BackupName> {
+    // A rehearsal writes no backup, and the original lets those that it knows expire.
+    let (image, is_rehearsal) = (broker.image(), bucket.check_writable().is_err());
+    listing.backups().keys().rfind(|name| is_rehearsal || name.is_own(image.remote()))
+}
