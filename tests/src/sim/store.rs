@@ -133,7 +133,8 @@ impl Bucket {
         sleep(time).await;
     }
 
-    fn apply<T>(&self, effect: impl FnOnce(&mut Objects) -> T) -> T {
+    /// Changes the objects at once, without a request.
+    pub(super) fn apply<T>(&self, effect: impl FnOnce(&mut Objects) -> T) -> T {
         effect(&mut self.state.lock().objects)
     }
 }

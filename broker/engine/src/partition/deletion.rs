@@ -114,12 +114,17 @@ impl<W: Waiter> Partition<W> {
         self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
     }
 
+    /// Returns the local start that a reason asks for, whether or not those records are uploaded. Blocks.
+    pub fn wanted_offload(&self, reason: Offload, broker: &Circumstances) -> Offset {
+        let facts = (&self.facts(broker), self.log.size_bytes());
+        wanted_local_start(reason, facts, || self.log.segment_ages())
+    }
+
     /// Removes the local copies of the uploaded records that a reason asks for, and returns their offsets. The upload of the others
     /// becomes urgent. Blocks.
     pub fn offload(&mut self, reason: Offload, broker: &Circumstances) -> Range<Offset> {
         let local_start = self.log.start_offset();
-        let facts = (&self.facts(broker), self.log.size_bytes());
-        let wanted = wanted_local_start(reason, facts, || self.log.segment_ages());
+        let wanted = self.wanted_offload(reason, broker);
         if wanted == local_start {
             return local_start..local_start;
         }

@@ -25,6 +25,10 @@ pub(super) enum Case {
     Pressure(&'static [i32]),
     /// All disks are under pressure, and the store has taken no record.
     PressureWithoutStore,
+    /// All disks are under pressure, and the topic has only an active segment, whose runs are old and lack its last record.
+    PressureOnActiveSegment,
+    /// A run vanishes from the store while its records are local.
+    LostRun,
     /// The topic gets a budget when only the store has its records.
     Budget,
     /// A request to offload names the epoch of the previous leader.
@@ -51,7 +55,7 @@ pub(super) enum Step {
     Offloaded,
 }
 
-pub(super) const CASES: [Case; 14] = [
+pub(super) const CASES: [Case; 16] = [
     Case::Pressure(&[2]),
     Case::Pressure(&[1, 2, 3]),
     Case::PressureWithoutStore,
@@ -66,6 +70,8 @@ pub(super) const CASES: [Case; 14] = [
     Case::Kill(Step::Committed),
     Case::Kill(Step::Offloaded),
     Case::Unreadable,
+    Case::PressureOnActiveSegment,
+    Case::LostRun,
 ];
 
 const SETTINGS: &[&str] = &[
@@ -91,14 +97,25 @@ struct Scene<'a> {
 }
 
 pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
-    let is_cluster =
-        matches!(case, Case::Pressure(_) | Case::PressureWithoutStore | Case::StaleOffload);
+    let is_cluster = matches!(
+        case,
+        Case::Pressure(_)
+            | Case::PressureWithoutStore
+            | Case::PressureOnActiveSegment
+            | Case::StaleOffload
+    );
     let roles: &[_] = if is_cluster { &[Both; 3] } else { &[Both] };
-    stage.start(case, (roles, 1), SETTINGS).await?;
+    let mut settings = SETTINGS.to_vec();
+    if matches!(case, Case::PressureOnActiveSegment | Case::LostRun) {
+        settings.push("remote.sweep.interval.ms=30000");
+    }
+    stage.start(case, (roles, 1), &settings).await?;
     let mut scene = Box::pin(Scene::open(stage)).await?;
     match case {
         Case::Pressure(victims) => Box::pin(scene.pressure(victims)).await,
         Case::PressureWithoutStore => Box::pin(scene.pressure_without_store()).await,
+        Case::PressureOnActiveSegment => Box::pin(scene.pressure_on_active_segment()).await,
+        Case::LostRun => Box::pin(scene.lost_run()).await,
         Case::Budget => Box::pin(scene.budget()).await,
         Case::StaleOffload => Box::pin(scene.stale_offload()).await,
         Case::Unmounted => Box::pin(scene.unmounted()).await,
@@ -148,6 +165,31 @@ impl<'a> Scene<'a> {
         self.press_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
         ensure!(!self.has_offloaded(), "records leave the disk without an upload");
         Ok(())
+    }
+
+    async fn pressure_on_active_segment(&mut self) -> Result<()> {
+        self.set("segment.bytes", "4194304").await?;
+        let deleted = self.fill_trash().await?;
+        self.upload().await?;
+        self.write(1, 100).await?;
+        sleep(PATIENCE).await;
+        self.press_until(&[1, 2, 3], || self.has_offloaded()).await?;
+        sleep(4 * PROMPTLY).await;
+        ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
+        Ok(())
+    }
+
+    async fn lost_run(&mut self) -> Result<()> {
+        self.upload().await?;
+        let runs = self.stage.world.bucket.objects("runs/");
+        let (key, content) = runs.into_iter().next().context("no run")?;
+        self.stage.world.bucket.apply(|objects| objects.remove(&key));
+        sleep(PATIENCE).await;
+        self.set("local.retention.ms", "1").await?;
+        sleep(PROMPTLY).await;
+        ensure!(!self.has_offloaded(), "the last copy of a run's records leaves the disk");
+        self.stage.world.bucket.apply(|objects| objects.insert(key, content));
+        self.offload_all().await
     }
 
     async fn budget(&mut self) -> Result<()> {

@@ -9,6 +9,7 @@
 
 mod backoff;
 mod listings;
+mod offloads;
 mod progress;
 mod queue;
 mod report;
@@ -101,7 +102,10 @@ impl Partitions {
             true => &remote.uploads.listings.backoff,
             false => &remote.uploads.backoff,
         };
-        let works = (is_starting || remote.bucket.takes_uploads()) && !backoff.has_failed_long();
+        let cannot_list = remote.uploads.listings.backoff.has_failed_long()
+            && self.has_outdated_runs((hosted, partition));
+        let has_failed = backoff.has_failed_long() || cannot_list;
+        let works = (is_starting || remote.bucket.takes_uploads()) && !has_failed;
         works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
     }
 }

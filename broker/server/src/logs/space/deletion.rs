@@ -107,6 +107,9 @@ impl Partitions {
             return;
         }
         hosted.drop_void_listing(partition);
+        if self.lists_before_offload((hosted, &*partition), reason, circumstances) {
+            return;
+        }
         let removed = partition.offload(reason, circumstances);
         if !removed.is_empty() {
             let (from, to) = (removed.start, removed.end);
@@ -208,13 +211,14 @@ impl Partitions {
         request.partitions.iter().filter_map(free).collect()
     }
 
-    /// Offloads a partition up to a local start. Returns the highest one that needs no further upload.
+    /// Offloads a partition up to a local start. Returns the highest one that it can reach soon.
     fn offload_before(&self, wanted: &NewStart) -> Option<NewStart> {
         self.with_leader(wanted, |hosted, partition, config| {
             let circumstances = self.circumstances(hosted, config);
             let reason = Offload::Before(Offset(wanted.start));
             self.offload((hosted, &mut *partition), reason, &circumstances);
-            Some(NewStart { start: partition.offloadable().get(), ..*wanted })
+            let limit = self.offload_limit((hosted, &*partition), config, &circumstances);
+            Some(NewStart { start: limit.get(), ..*wanted })
         })
     }
 

@@ -117,7 +117,8 @@ async fn free_bytes(
     ask_leaders(partitions, partitions.services.node_id, wanted).await;
 }
 
-/// Lets tiered topics give up their oldest uploaded segments. Returns the capacity as it will be afterwards, and their new starts.
+/// Lets tiered topics give up their oldest segments, which the store has or is about to get. Returns the capacity as it will be
+/// afterwards, and their new starts.
 async fn offload(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
@@ -136,7 +137,14 @@ async fn offload(
     let offloaded: Offloaded = wanted.iter().map(|(_, it)| (key_of(it), it.start)).collect();
     if in_store < excess {
         // The upload of the other records becomes urgent, so that a later round can free them.
-        wanted.extend(partitions.blocking(|it| it.seal_all(limits)).await.unwrap_or_default());
+        let whole =
+            |(leader, limit): (NodeId, NewStart)| (leader, NewStart { start: i64::MAX, ..limit });
+        let all = Vec::from_iter(limits.into_iter().map(whole));
+        wanted.extend(partitions.blocking(|it| it.seal_all(all)).await.unwrap_or_default());
+    } else {
+        // An active segment that keeps growing would never be uploaded as a whole.
+        let chosen = wanted.clone();
+        drop(partitions.blocking(|it| it.seal_all(chosen)).await);
     }
     ask_leaders(partitions, ONLY_OFFLOADS, wanted).await;
     let freed = in_store.min(excess);
@@ -217,13 +225,16 @@ impl Partitions {
         starts.collect()
     }
 
-    /// Rolls the large active segments of these partitions. Returns for each one the end of its sealed segments. Blocks.
+    /// Rolls the large active segments that these starts reach into. Returns for each partition the end of its sealed segments. Blocks.
     fn seal_all(&self, starts: Starts) -> Starts {
         let seal = |(leader, wanted): (NodeId, NewStart)| {
             let (hosted, _) = self.hosted_with_config(key_of(&wanted))?;
             let mut partition = hosted.lock_briefly().ok().filter(|it| it.is_in_service())?;
             let log = partition.log();
-            if log.active_bytes() >= BUDGET_SEGMENT_BYTES_MIN as u64 && log.suspect_from().is_none()
+            let is_reached = log.segments().last()?.base_offset.get() < wanted.start;
+            if is_reached
+                && log.active_bytes() >= BUDGET_SEGMENT_BYTES_MIN as u64
+                && log.suspect_from().is_none()
             {
                 // A failure fences the log, which the upkeep reports.
                 drop(partition.log_mut().roll_if_there_is_room());

@@ -113,6 +113,7 @@ fn note(
     let runs = names.filter(|name| name.partition == hosted.key()).map(|name| name.run).collect();
     if let Ok(mut partition) = hosted.lock_briefly() {
         partition.note_listing(epoch, as_of, runs);
+        hosted.upload.note_listing();
     }
     partitions.want_retention();
 }

@@ -40,6 +40,8 @@ struct Notes {
     hurried_at: Option<Instant>,
     /// The last request of a reader for a listing.
     listed_at: Option<Instant>,
+    /// The time since which the store has shown each known run: that of the last listing, or else of the first upload.
+    runs_seen_at: Option<Instant>,
 }
 
 /// The moment at which the oldest pending record was first seen.
@@ -75,6 +77,18 @@ impl UploadProgress {
 
     pub(super) fn note_hurried_run(&self) {
         self.with(|notes| notes.hurried_at = Some(Instant::now()));
+    }
+
+    pub(super) fn note_upload(&self) {
+        self.with(|notes| _ = notes.runs_seen_at.get_or_insert_with(Instant::now));
+    }
+
+    pub(super) fn note_listing(&self) {
+        self.with(|notes| notes.runs_seen_at = Some(Instant::now()));
+    }
+
+    pub(super) fn has_seen_runs_within(&self, time: Duration) -> bool {
+        self.with(|notes| !rest_of(time, notes.runs_seen_at).is_zero())
     }
 
     /// Returns whether a reader may cause a listing now. If so, the next one must wait.

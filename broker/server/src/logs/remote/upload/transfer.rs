@@ -113,6 +113,7 @@ impl Uploader {
             return;
         }
         remote.uploads.backoff.succeed();
+        hosted.upload.note_upload();
         if upload.is_awaited && name.run.bytes < object_bytes {
             hosted.upload.note_hurried_run();
         }
