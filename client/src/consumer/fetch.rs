@@ -201,6 +201,7 @@ impl Fetcher {
                 for partition in requested.keys() {
                     if let Some(slot) = positions.get_mut(partition) {
                         slot.not_before = Some(rest);
+                        slot.last_error = Some(error.clone());
                     }
                 }
                 return Ok(true);
@@ -221,6 +222,7 @@ impl Fetcher {
                     wants_metadata |= error.wants_metadata();
                     if let Some(slot) = positions.get_mut(&partition) {
                         slot.not_before = Some(rest);
+                        slot.last_error = Some(error);
                     }
                 }
                 Err(error) => failed = Some(error),
@@ -251,13 +253,14 @@ impl Fetcher {
             positions.place(partition, Position::Resetting(reset));
             return Ok(());
         }
+        let bytes = data.records.unwrap_or_default();
         if let Some(slot) = positions.get_mut(partition) {
             slot.not_before = None;
+            slot.last_error.take_if(|_| !bytes.is_empty());
             let stable = data.last_stable_offset;
             let committed_only = self.options.isolation == Isolation::ReadCommitted && stable >= 0;
             slot.end = Some(Offset(if committed_only { stable } else { data.high_watermark }));
         }
-        let bytes = data.records.unwrap_or_default();
         if bytes.is_empty() {
             return Ok(());
         }

@@ -217,6 +217,11 @@ impl Consumer {
         self.positions.get(partition)?.end
     }
 
+    /// Returns the last temporary failure of a fetch from a partition, unless records have arrived since.
+    pub fn last_error(&self, partition: &TopicPartition) -> Option<&Error> {
+        self.positions.get(partition)?.last_error.as_ref()
+    }
+
     /// Seeks to this offset in a partition. Does nothing if the partition is not assigned.
     pub fn seek(&mut self, partition: &TopicPartition, offset: Offset) {
         let epoch = LeaderEpoch::NONE;

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use tokio::time::Instant;
 
+use crate::error::Error;
 use crate::offsets::{Committed, CommittedOffset, OffsetAt};
 
 /// The position in a partition.
@@ -38,6 +39,8 @@ pub(super) struct Slot {
     pub(super) validated: LeaderEpoch,
     /// The time at which an outdated leader first reported the position as out of range.
     pub(super) doubted_since: Option<Instant>,
+    /// The last temporary failure of a fetch since records have arrived.
+    pub(super) last_error: Option<Error>,
 }
 
 /// All assigned partitions.
@@ -56,6 +59,7 @@ impl Positions {
             end: None,
             validated: LeaderEpoch::NONE,
             doubted_since: None,
+            last_error: None,
         };
         self.slots.entry(partition).or_insert(slot);
     }

@@ -10,7 +10,7 @@ use sapwood_tests::fixtures::cluster::short_timeouts;
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::replicas::{nodes, until};
 use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
-use sapwood_tests::process::{Cluster, wait};
+use sapwood_tests::process::{Cluster, run_sapwood, wait};
 use sapwood_tests::test_client::partition;
 
 use super::log::Log;
@@ -141,4 +141,17 @@ async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
     fs::rename(&away, folder.root()).expect("the store returns");
     log.await_offset(EARLIEST_LOCAL, 2 * HISTORY);
     log.assert_has(0..2 * HISTORY).await;
+}
+
+#[test]
+fn the_tools_name_the_records_that_the_store_withholds() {
+    let folder = Folder::create();
+    let tiered = Tiered::with_history(&folder);
+    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    assert_unavailable(&tiered.log, 0);
+    for command in ["consume logs -e", "consume logs -n 1", "dump logs"] {
+        let words = format!("topic {command} --timeout 3s");
+        let error = run_sapwood(&tiered.log.leader.to_string(), &words).expect_err(&words);
+        assert!(error.to_string().contains("logs-0 at offset 0; the last error"), "{error}");
+    }
 }

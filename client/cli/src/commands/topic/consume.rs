@@ -16,6 +16,7 @@ use protocol::ids::{Offset, TopicPartition};
 
 use super::remaining::{Ends, Group, Remaining, ends};
 use super::selection::chosen;
+use super::stall::Stall;
 use super::{names, require};
 use crate::Signals;
 use crate::args::{OffsetArg, OffsetRange, RangeEnd};
@@ -121,6 +122,7 @@ impl Consume {
         let matches = self.filter.matcher();
         let mut signals = Signals::new();
         let mut pipe_closed = pin!(closed_pipe::wait());
+        let (mut stall, mut has_warned) = (Stall::after(self.brokers.timeout()), false);
         while remaining.count > 0 && !remaining.is_at_end(consumer).await? {
             let records = tokio::select! {
                 records = consumer.poll(POLL) => records?,
@@ -135,6 +137,14 @@ impl Consume {
                     put_back(consumer, &records);
                     return Err(error.into());
                 }
+            }
+            let stalled = stall.check(consumer, remaining.ends.as_ref());
+            let Some(why) = stalled.filter(|_| remaining.count > 0) else { continue };
+            if self.num.is_some() || remaining.ends.is_some() {
+                return Err(Stall::failure("the output is incomplete", why));
+            }
+            if !std::mem::replace(&mut has_warned, true) {
+                note(format!("warning: still waiting, because {why}"));
             }
         }
         Ok(())

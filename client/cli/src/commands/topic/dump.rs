@@ -17,6 +17,7 @@ use protocol::ids::{Offset, TimestampMs};
 use tokio::time::Instant;
 
 use super::remaining::{Ends, Remaining};
+use super::stall::Stall;
 use super::{name, require};
 use crate::args::{Codec, OffsetRange, RangeEnd};
 use crate::brokers::BrokerArgs;
@@ -115,23 +116,18 @@ impl Dump {
             DumpWriter::new(out, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
                 .map_err(|error| self.unwritable(&error))?;
         let (total, began, mut status) = (left(&consumer), Instant::now(), Status::new());
-        let (mut before, mut advanced_at) = (total, began);
-        while before > 0 {
+        let mut stall = Stall::after(self.brokers.timeout());
+        while left(&consumer) > 0 {
             let mut records = consumer.poll(POLL).await?;
             records.retain(|record| !remaining.is_beyond_end(record) && matches(record));
             for some in records.chunk_by(|one, other| one.partition == other.partition) {
                 self.write(some, &mut writer)?;
             }
-            let now = left(&consumer);
-            if std::mem::replace(&mut before, now) != now {
-                advanced_at = Instant::now();
-            } else if advanced_at.elapsed() > self.brokers.timeout() {
-                let failure = Failure::failed("the dump is incomplete")
-                    .because("no broker returns the remaining records");
-                return Err(failure.advise("`sapwood cluster health` shows what is wrong"));
+            if let Some(why) = stall.check(&consumer, Some(&ends)) {
+                return Err(Stall::failure("the dump is incomplete", why));
             }
             if began.elapsed() > POLL {
-                status.show(format!("dumped {} of {total} offsets", total - now));
+                status.show(format!("dumped {} of {total} offsets", total - left(&consumer)));
             }
         }
         Ok(usize::try_from(writer.finish().map_err(|error| self.unwritable(&error))?)

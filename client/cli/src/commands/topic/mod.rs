@@ -21,6 +21,7 @@ mod produce;
 mod remaining;
 pub(super) mod replicas;
 mod selection;
+mod stall;
 mod trim;
 mod uploads;
 mod usage;

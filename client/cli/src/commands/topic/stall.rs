@@ -1,0 +1,60 @@
+//! Stalls: a consumer retries without end, so a command must notice by itself that existing records do not arrive.
+
+use std::time::Duration;
+
+use client::consumer::Consumer;
+use protocol::ids::{Offset, TopicPartition};
+use tokio::time::Instant;
+
+use super::remaining::Ends;
+use crate::failure::Failure;
+
+/// The progress of a consumer in the partitions that it has not read to their ends.
+pub(super) struct Stall {
+    timeout: Duration,
+    /// Those partitions, each with its position.
+    behind: Vec<(TopicPartition, Option<Offset>)>,
+    changed_at: Instant,
+}
+
+impl Stall {
+    pub(super) fn after(timeout: Duration) -> Self {
+        Self { timeout, behind: Vec::new(), changed_at: Instant::now() }
+    }
+
+    /// Notes the positions after a poll. Describes the records that the consumer waits for, if none has arrived within the timeout.
+    pub(super) fn check(&mut self, consumer: &Consumer, ends: Option<&Ends>) -> Option<String> {
+        let behind = consumer.assignment().into_iter().filter(|of| is_behind(consumer, of, ends));
+        let behind = Vec::from_iter(behind.map(|of| {
+            let position = consumer.position(&of);
+            (of, position)
+        }));
+        if behind != self.behind {
+            (self.behind, self.changed_at) = (behind, Instant::now());
+        }
+        if self.changed_at.elapsed() <= self.timeout {
+            return None;
+        }
+        // A partition with an error explains the most.
+        let (of, position) =
+            self.behind.iter().min_by_key(|(of, _)| consumer.last_error(of).is_none())?;
+        let place = position.map_or_else(|| of.to_string(), |at| format!("{of} at offset {at}"));
+        let error = consumer.last_error(of).map(|error| format!("; the last error was: {error}"));
+        Some(format!("no broker returns the records of {place}{}", error.unwrap_or_default()))
+    }
+
+    /// Returns the failure of a command that gives up.
+    pub(super) fn failure(what: &str, why: String) -> Failure {
+        Failure::failed(what).because(why).advise("`sapwood doctor` shows what is wrong")
+    }
+}
+
+/// Without `ends`, the last fetch tells the end. A partition whose fetches have all failed may have records too.
+fn is_behind(consumer: &Consumer, of: &TopicPartition, ends: Option<&Ends>) -> bool {
+    let position = consumer.position(of).unwrap_or_default();
+    match (ends, consumer.end(of)) {
+        (Some(ends), _) => ends.get(of).is_some_and(|end| position < *end),
+        (None, Some(end)) => position < end,
+        (None, None) => consumer.last_error(of).is_some(),
+    }
+}
