@@ -1,6 +1,7 @@
-//! Tiered topics meet the scrubber, moves between disks, links and the tools. The simulation `tiered_features` has the cases that need a
-//! full disk or much time.
+//! Tiered topics meet the scrubber, moves between disks, quotas, links and the tools. The simulation `tiered_features` has the cases that
+//! need a full disk or much time.
 
+use std::ops::Range;
 use std::path::Path;
 
 use client::admin::{ConfigChange, LinkAction, LinkChange, LinkSpec};
@@ -12,6 +13,7 @@ use sapwood_tests::fixtures::tiers::{
 use sapwood_tests::fixtures::two_disks::TwoDisks;
 use sapwood_tests::process::wait;
 use sapwood_tests::test_client::partition;
+use serde_json::Value;
 
 use super::log::{Log, value_of};
 use super::{END, HISTORY, LIMIT, Tiered};
@@ -58,6 +60,31 @@ async fn uploads_continue_during_and_after_a_move_between_disks() {
     log.write(2 * HISTORY..3 * HISTORY);
     log.await_offset(EARLIEST_LOCAL, 3 * HISTORY);
     log.assert_has(0..3 * HISTORY).await;
+}
+
+#[tokio::test]
+async fn a_storage_quota_counts_only_local_bytes() {
+    let folder = Folder::create();
+    let tiered = Tiered::start(&folder);
+    let log = &tiered.log;
+    let await_usage = |percent: Range<i64>| {
+        let is_reached = || {
+            let rows: Vec<Value> =
+                serde_json::from_str(&log.run("quota list --usage -o json")).expect("a list");
+            let row = rows.into_iter().find(|row| row["quota"] == "storage_bytes")?;
+            row["used_percent"].as_i64().filter(|used| percent.contains(used))
+        };
+        wait::until_slowly("the usage", LIMIT, is_reached).expect("it is reached");
+    };
+    log.create("-p 1 -c remote.storage.enable=true");
+    log.write(0..HISTORY);
+    log.run("quota set --topic logs --storage 2MB");
+    await_usage(150..i64::MAX);
+
+    log.run("topic alter logs -c local.retention.ms=1h");
+    await_usage(0..50);
+    log.write(HISTORY..END);
+    log.assert_has(0..END).await;
 }
 
 /// Makes a change to the link, once its checks pass.
