@@ -504,7 +504,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} finds no backup of its cluster in the object store"
-          description: It uploads nothing, so its disks may fill up. Its remote.store.url or permissions may be wrong, or the folder not mounted.
+          description: It uploads nothing, so its disks may fill up. Check remote.store.url, the permissions, and the mount.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodstoreunconfirmed{{ end }}'
 
       - alert: SapwoodForeignBackup
