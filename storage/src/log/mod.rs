@@ -7,6 +7,7 @@
 //!
 //! ```text
 //!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
+//!   log.excerpt(..)     ─► Excerpt          skip_to(), read()          the end of the log, for a backup
 //!   log.unflushed()     ─► FlushTask        run() ─► log.flushed(..)   makes appends durable
 //!   log.journal_task(..) ─► JournalTask     ─► log.journaled(..)       the same for small appends, with a shared sync
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
@@ -37,6 +38,7 @@ mod close;
 mod compact;
 mod config;
 pub mod epoch;
+mod excerpt;
 mod flush;
 mod footprint;
 mod handover;
@@ -82,6 +84,7 @@ pub use close::CloseError;
 pub use compact::Compaction;
 pub use config::LogConfig;
 use epoch::EpochCache;
+pub use excerpt::Excerpt;
 pub use flush::{FlushTask, Flushed, SyncError};
 pub use footprint::Footprint;
 pub use handover::remove_incomplete_indexes;

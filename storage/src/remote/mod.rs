@@ -7,12 +7,14 @@ mod run;
 mod run_error;
 mod run_index;
 mod tail;
+mod tail_directory;
 
 pub use remote_log::{RemoteLog, RemoteUpdate, Span};
 pub use run::{RUNS_PREFIX, Run, RunName, SpanId};
 pub use run_error::{RunError, verified_batches};
 pub use run_index::RunIndex;
 pub use tail::{Series, TAILS_PREFIX, TailName};
+pub use tail_directory::{TailDirectory, TailSlice};
 
 #[cfg(test)]
 mod tests;

@@ -4,15 +4,18 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, RecordBatch};
 use protocol::ids::Offset;
 
-/// The reason why a part of a run cannot be read.
+/// The reason why a part of a run or a tail cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunError {
     /// The index is damaged.
     #[error("the run's index is damaged: {0}")]
     Index(&'static str),
-    /// A newer release wrote the run.
+    /// The directory is damaged.
+    #[error("the tail's directory is damaged: {0}")]
+    Directory(&'static str),
+    /// A newer release wrote the object.
     #[error(
-        "the run has {what} {number}: it comes from a newer release. Run that release or a later one"
+        "the object has {what} {number}: it comes from a newer release. Run that release or a later one"
     )]
     Unsupported {
         /// The name of the field.

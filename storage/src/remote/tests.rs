@@ -1,4 +1,4 @@
-//! Tests of the content of runs.
+//! Tests of the content of runs and tails.
 
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchError, BatchOptions, RecordBatch};
@@ -180,4 +180,54 @@ fn incomplete_damaged_and_repeated_batches_are_refused() {
     assert!(matches!(damaged, Err(RunError::Batch(BatchError::Crc { .. }))), "{damaged:?}");
     let repeated = verified_batches(joined(&[batch(1, 9, 1), batch(1, 9, 1)]));
     assert_eq!(repeated, Err(RunError::OutOfOrder(Offset(1))));
+}
+
+fn directory() -> TailDirectory {
+    let slice = |(topic, index), series, (first, end), (position, bytes)| TailSlice {
+        partition: (TopicId(Uuid::from_u128(topic)), PartitionIndex(index)),
+        series,
+        first: Offset(first),
+        end: Offset(end),
+        position,
+        bytes,
+    };
+    TailDirectory(vec![slice((7, 3), 255, (40, 42), (0, 138)), slice((8, 0), 1, (5, 9), (138, 0))])
+}
+
+/// Every later release must read these bytes.
+#[test]
+fn the_encoding_of_a_directory_is_stable() {
+    let golden = [
+        "53575431 799e7df5",
+        "00 00",
+        "00000000000000000000000000000007 00000003 00000000000000ff",
+        "0000000000000028 000000000000002a 0000000000000000 000000000000008a",
+        "00000000000000000000000000000008 00000000 0000000000000001",
+        "0000000000000005 0000000000000009 000000000000008a 0000000000000000",
+    ];
+    let encoded = directory().encode();
+    let hex = String::from_iter(encoded.iter().map(|byte| format!("{byte:02x}")));
+    assert_eq!(hex, golden.concat().replace(' ', ""));
+    assert_eq!(TailDirectory::decode(&encoded), Ok(directory()));
+}
+
+#[test]
+fn a_damaged_a_newer_and_an_impossible_directory_are_refused() {
+    let intact = directory().encode();
+    let changed = |at: usize| {
+        let mut bytes = intact.to_vec();
+        bytes[at] ^= 0x80;
+        bytes
+    };
+    for at in 0..intact.len() {
+        assert!(TailDirectory::decode(&intact[..at]).is_err(), "cut at {at}");
+        assert!(TailDirectory::decode(&changed(at)).is_err(), "changed at {at}");
+    }
+    let forged = |at| TailDirectory::decode(&with_valid_checksum(changed(at)));
+    assert_eq!(forged(8), Err(RunError::Unsupported { what: "version", number: 0x80 }));
+    assert_eq!(forged(9), Err(RunError::Unsupported { what: "transformation", number: 0x80 }));
+    // These are the first bytes of the two offsets, the position and the length.
+    for at in [38, 46, 54, 62] {
+        assert!(matches!(forged(at), Err(RunError::Directory(_))), "changed at {at}");
+    }
 }

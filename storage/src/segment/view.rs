@@ -53,6 +53,23 @@ impl View {
         self.first_in(walk, |batch| batch.header.last_offset() >= offset && wanted(&batch.header))
     }
 
+    /// Like [`Self::locate`], but keeps no index file open, and works in a segment that has left its log. This blocks.
+    pub(crate) fn locate_once(
+        &self,
+        offset: Offset,
+    ) -> Result<Option<PositionedHeader>, WalkError> {
+        if !self.segment.is_retired() {
+            let found = self.locate(offset, Access::Blocking);
+            self.segment.offsets().close();
+            if !self.segment.is_retired() {
+                return found;
+            }
+        }
+        // The index file may belong to the segment's successor by now.
+        let reaches = |batch: &PositionedHeader| batch.header.last_offset() >= offset;
+        self.first_from(self.recent.unwrap_or(0), Access::Blocking, reaches)
+    }
+
     /// Returns a walk that begins with the batch that holds `offset`, or shortly before it.
     fn walk_to(&self, offset: Offset, access: Access) -> Result<Walk<'_>, WalkError> {
         let from = match self.recent {

@@ -8,6 +8,7 @@ mod test_crash;
 mod test_details;
 mod test_disk;
 mod test_empty;
+mod test_excerpt;
 mod test_flush;
 mod test_follow;
 mod test_formats;

@@ -1,0 +1,96 @@
+//! The directory of a tail, which precedes its batches in the same object. `FORMAT.md` has the layout.
+
+use bytes::{Buf, BufMut, Bytes};
+use protocol::ids::{Offset, PartitionIndex, TopicId};
+use uuid::Uuid;
+
+use super::RunError;
+
+const MAGIC: &[u8; 4] = b"SWT1";
+const VERSION: u8 = 0;
+/// The transformation of batches that are stored as they are.
+const PLAIN: u8 = 0;
+const TRUNCATED: RunError = RunError::Directory("it is truncated");
+
+/// The slices of a tail, in the order of their positions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TailDirectory(pub Vec<TailSlice>);
+
+/// All batches of a partition with offsets in `first..end`. A compacted log may have none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TailSlice {
+    /// The topic id and the index of the partition.
+    pub partition: (TopicId, PartitionIndex),
+    /// The number of its [series](super::Series).
+    pub series: u64,
+    /// The first offset. The first batch may begin before it.
+    pub first: Offset,
+    /// The offset after the last one.
+    pub end: Offset,
+    /// The position of its batches, from the end of the directory.
+    pub position: u64,
+    /// The length of its batches.
+    pub bytes: u64,
+}
+
+impl TailDirectory {
+    /// Returns the bytes that precede the batches.
+    pub fn encode(&self) -> Bytes {
+        let mut body = vec![VERSION, PLAIN];
+        self.0.iter().for_each(|slice| slice.put(&mut body));
+        let crc = crc32fast::hash(&body).to_be_bytes();
+        [MAGIC.as_slice(), crc.as_slice(), body.as_slice()].concat().into()
+    }
+
+    /// Parses the bytes that precede the batches.
+    pub fn decode(bytes: &[u8]) -> Result<Self, RunError> {
+        let rest = bytes.strip_prefix(MAGIC.as_slice());
+        let rest = rest.ok_or(RunError::Directory("it lacks its magic"))?;
+        let (crc, body) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
+        if crc32fast::hash(body) != u32::from_be_bytes(*crc) {
+            return Err(RunError::Directory("its checksum is wrong"));
+        }
+        let entries = match body {
+            [VERSION, PLAIN, entries @ ..] => Ok(entries),
+            &[VERSION, number, ..] => Err(RunError::Unsupported { what: "transformation", number }),
+            &[number, _, ..] => Err(RunError::Unsupported { what: "version", number }),
+            _ => Err(TRUNCATED),
+        };
+        let (entries, rest) = entries?.as_chunks::<{ TailSlice::LEN }>();
+        if !rest.is_empty() {
+            return Err(TRUNCATED);
+        }
+        entries.iter().map(TailSlice::parse).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+impl TailSlice {
+    const LEN: usize = 60;
+
+    fn put(&self, out: &mut Vec<u8>) {
+        let (topic, index) = self.partition;
+        out.put_u128(topic.0.as_u128());
+        out.put_i32(index.get());
+        out.put_u64(self.series);
+        out.put_i64(self.first.get());
+        out.put_i64(self.end.get());
+        out.put_u64(self.position);
+        out.put_u64(self.bytes);
+    }
+
+    fn parse(entry: &[u8; Self::LEN]) -> Result<Self, RunError> {
+        let mut rest = entry.as_slice();
+        let slice = Self {
+            partition: (TopicId(Uuid::from_u128(rest.get_u128())), PartitionIndex(rest.get_i32())),
+            series: rest.get_u64(),
+            first: Offset(rest.get_i64()),
+            end: Offset(rest.get_i64()),
+            position: rest.get_u64(),
+            bytes: rest.get_u64(),
+        };
+        // A reader can thus add the length of the directory without an overflow.
+        let fits = slice.position.saturating_add(slice.bytes) <= u64::MAX / 2;
+        let is_valid = fits && (Offset::ZERO..=slice.end).contains(&slice.first);
+        is_valid.then_some(slice).ok_or(RunError::Directory("a slice has impossible bounds"))
+    }
+}
