@@ -73,6 +73,8 @@ pub(super) enum Chore {
     Sync,
     /// Looks for runs to upload, to list and to propose, if the broker has a store.
     Upload,
+    /// Tells the backups whether a log has changed, if the broker has a store.
+    Backup,
     /// Reports the replicas that are in doubt or poisoned. Only a review makes it due.
     Condition,
 }
@@ -82,6 +84,9 @@ const ALL_CHORES: u16 = (1 << CHORES) - 1;
 
 /// The chores that depend on the records of a partition, or on the settings.
 const LOG_CHORES: u16 = ALL_CHORES & !Chore::Condition.bit();
+
+/// The chores that only a broker with a store has.
+const STORE_CHORES: u16 = Chore::Upload.bit() | Chore::Backup.bit();
 
 impl Chore {
     const fn bit(self) -> u16 {
@@ -120,7 +125,7 @@ pub(super) struct Visit {
 impl Agendas {
     pub(super) fn new(log_dirs: usize, has_store: bool) -> Arc<Self> {
         let by_dir = (0..log_dirs).map(|_| Agenda::default()).collect();
-        let chores = if has_store { ALL_CHORES } else { ALL_CHORES & !Chore::Upload.bit() };
+        let chores = if has_store { ALL_CHORES } else { ALL_CHORES & !STORE_CHORES };
         Arc::new(Self { by_dir, next_number: AtomicU64::new(0), chores })
     }
 

@@ -61,6 +61,8 @@ pub struct HostedPartition {
     pub(crate) producer_charges: Mutex<ProducerCharges>,
     pub(super) oversized: Oversized,
     pub(super) upload: UploadProgress,
+    /// The start and the end of its log when the backups last asked for changes.
+    pub(super) probed: Mutex<(Offset, Offset)>,
     /// True if the runs that the partition knows may be gone from the store.
     pub(super) has_void_listing: AtomicBool,
     pub(super) enrolment: Enrolment,
@@ -198,6 +200,7 @@ impl HostedPartition {
             producer_charges: Mutex::default(),
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
+            probed: Mutex::default(),
             has_void_listing: AtomicBool::new(false),
             enrolment: agendas.enrol(hosted),
             monitors,

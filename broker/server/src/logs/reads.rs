@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Partitions;
 use super::damage::repair::has_source;
+use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
 use super::remote::cache::{Arrival, Cache, NotRead};
 use crate::scheduling::Tenant;
@@ -54,17 +55,7 @@ pub(crate) async fn load_cold(
     (hosted, from): (&Arc<HostedPartition>, Offset),
     plan: Box<ReadPlan>,
 ) -> io::Result<Bytes> {
-    let dir = &partitions.dirs[hosted.log_dir()];
-    if !dir.is_responsive() {
-        return Err(ErrorKind::TimedOut.into());
-    }
-    let monitor = Arc::clone(&dir.monitor);
-    let load = move || {
-        let _reading = monitor.begin();
-        plan.load()
-    };
-    let limit = partitions.config().node.broker_session_timeout;
-    match timeout(limit, dir.cold_reads.run(tenant, load)).await? {
+    match run_cold(partitions, tenant, hosted.log_dir(), move || plan.load()).await? {
         Ok(pieces) => Ok(joined(pieces)),
         Err(error) => {
             partitions.read_checks.suspect(hosted, Some(from));
@@ -72,6 +63,26 @@ pub(crate) async fn load_cold(
             if error.kind() == ErrorKind::NotFound { Ok(Bytes::new()) } else { Err(error) }
         }
     }
+}
+
+/// Runs reads on the blocking pool, in a tenant's turn at a disk. Fails if the disk does not respond.
+pub(super) async fn run_cold<T: Send + 'static>(
+    partitions: &Partitions,
+    tenant: &Tenant,
+    log_dir: LogDirId,
+    read: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<T> {
+    let dir = &partitions.dirs[log_dir];
+    if !dir.is_responsive() {
+        return Err(ErrorKind::TimedOut.into());
+    }
+    let monitor = Arc::clone(&dir.monitor);
+    let watched = move || {
+        let _reading = monitor.begin();
+        read()
+    };
+    let limit = partitions.config().node.broker_session_timeout;
+    timeout(limit, dir.cold_reads.run(tenant, watched)).await.map_err(io::Error::from)
 }
 
 /// Refuses suspicious records while another replica may have intact ones. The reader then retries.

@@ -81,11 +81,13 @@ fn only_a_review_brings_back_a_dismissed_partition() {
 }
 
 #[test]
-fn a_broker_without_a_store_lists_nothing_for_uploads() {
+fn a_broker_without_a_store_lists_nothing_for_uploads_or_backups() {
     let fixture = Fixture::new(Chore::Retention);
     fixture.change();
     fixture.hosted.review();
-    assert!(!fixture.hosted.enrolment.agendas.has_listed(Chore::Upload, LogDirId(0)));
+    for chore in [Chore::Upload, Chore::Backup] {
+        assert!(!fixture.hosted.enrolment.agendas.has_listed(chore, LogDirId(0)));
+    }
 }
 
 #[test]

@@ -7,6 +7,7 @@ pub(crate) mod bucket;
 pub(crate) mod cache;
 
 pub(super) mod proposals;
+pub(crate) mod tails;
 mod takeover;
 pub(crate) mod upload;
 

@@ -8,6 +8,7 @@
 //! The queues only say whom to look at. Each step decides anew from the partition's own state.
 
 mod backoff;
+mod budget;
 mod listings;
 mod offloads;
 mod progress;
@@ -18,21 +19,25 @@ mod transfer;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use config::TopicConfig;
-use platform::Tasks;
+use platform::{StoreError, Tasks};
 use protocol::ids::{TimestampMs, TopicName};
+use tokio::sync::SemaphorePermit;
+use tokio::time::{Instant, sleep};
 
 use self::backoff::Backoff;
+use self::budget::Budget;
 use self::listings::Listings;
 pub(in crate::logs) use self::progress::UploadProgress;
 use self::progress::Verdict;
 use self::queue::Queue;
+pub(super) use self::transfer::{PIECE_BYTES, TENANT, check_piece};
 use super::Remote;
 use crate::logs::Partitions;
 use crate::logs::agenda::{Chore, Visit};
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::{HostedPartition, Partition};
-use crate::scheduling::throttle::Throttle;
 
 /// The interval at which the partitions that have changed are examined, and at which a task that waits for the bucket checks it.
 const TICK: Duration = Duration::from_secs(1);
@@ -40,20 +45,23 @@ const TICK: Duration = Duration::from_secs(1);
 /// The time that a new process has to find its backups in the store.
 const START_WAIT: Duration = Duration::from_secs(60);
 
+/// The longest pause after a failed PUT that does not count as an outage.
+const SHORT_PAUSE: Duration = Duration::from_secs(2);
+
 /// The uploads and the listings of a broker.
 #[derive(Debug, Default)]
 pub(crate) struct Uploads {
     /// The partitions in which a run is due.
     due: Queue,
     backoff: Backoff,
-    throttle: Throttle,
+    budget: Budget,
     listings: Listings,
 }
 
-/// The state of the tasks.
+/// The state of the tasks that write records to the store.
 #[derive(Clone, Debug)]
-struct Uploader {
-    partitions: Arc<Partitions>,
+pub(super) struct Uploader {
+    pub(super) partitions: Arc<Partitions>,
     remote: Arc<Remote>,
 }
 
@@ -111,6 +119,39 @@ impl Partitions {
 }
 
 impl Uploader {
+    /// Returns `None` without a store.
+    pub(super) fn of(partitions: &Arc<Partitions>) -> Option<Self> {
+        Some(Self { remote: partitions.remote.clone()?, partitions: Arc::clone(partitions) })
+    }
+
+    /// Waits until an object of this size may be read and written. Returns its share of the memory.
+    pub(super) async fn reserve(&self, bytes: u64) -> SemaphorePermit<'_> {
+        let uploads = &self.remote.uploads;
+        let reserved = uploads.budget.reserve(&self.partitions, bytes).await;
+        // Another upload may have failed while this one waited.
+        uploads.backoff.wait().await;
+        reserved
+    }
+
+    /// Makes one attempt to write an object. A failure pauses all uploads.
+    pub(super) async fn put(&self, key: &str, parts: Vec<Bytes>) -> Result<(), StoreError> {
+        let result = self.remote.bucket.put(key, parts).await;
+        let backoff = &self.remote.uploads.backoff;
+        match &result {
+            Ok(()) => backoff.succeed(),
+            Err(_) => backoff.fail(Instant::now(), self.partitions.services.platform.random.seed()),
+        }
+        result
+    }
+
+    /// Waits until the bucket takes no uploads, or failures have paused them for long.
+    pub(super) async fn await_outage(&self) {
+        let (bucket, backoff) = (&self.remote.bucket, &self.remote.uploads.backoff);
+        while bucket.takes_uploads() && backoff.rest(Instant::now()) <= SHORT_PAUSE {
+            sleep(TICK).await;
+        }
+    }
+
     /// Runs until it is aborted.
     async fn visit_regularly(self, log_dir: LogDirId) {
         loop {

@@ -43,6 +43,11 @@ impl Backoff {
         self.0.lock().is_some_and(|pause| pause.bound == PAUSES.1)
     }
 
+    /// Returns the remainder of the pause.
+    pub(super) fn rest(&self, now: Instant) -> Duration {
+        self.end().map_or(Duration::ZERO, |end| end.saturating_duration_since(now))
+    }
+
     /// Waits for the end of the pause.
     pub(super) async fn wait(&self) {
         if let Some(end) = self.end() {

@@ -1,6 +1,6 @@
 //! Transfers: the workers that read a run from the local log, check it, and write it to the store.
 //!
-//! A run is a copy in memory, so a slow store keeps no file alive. All runs share one budget, which no client's account pays.
+//! A run is a copy in memory, so a slow store keeps no file alive.
 
 use std::sync::Arc;
 
@@ -11,8 +11,6 @@ use protocol::batch::RecordBatch;
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::{AbortedSearch, ReadLimits, ReadPlan};
 use storage::remote::{Run, RunIndex, RunName, verified_batches};
-use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep};
 
 use super::progress::Verdict;
 use super::{TICK, Uploader};
@@ -27,14 +25,11 @@ use crate::scheduling::Tenant;
 /// The number of partitions that are uploaded at once.
 const WORKERS: usize = 16;
 
-/// The size of the runs in memory. A larger run takes all of it.
-const BUDGET_BYTES: u32 = 64 << 20;
-
 /// The size of one read. Consumers of old records get their turns in between.
-const PIECE_BYTES: u64 = 1 << 20;
+pub(in crate::logs::remote) const PIECE_BYTES: u64 = 1 << 20;
 
 /// The tenant as which uploads take turns at a disk.
-const TENANT: &str = "(uploads)";
+pub(in crate::logs::remote) const TENANT: &str = "(uploads)";
 
 /// Checked batches of a log.
 #[derive(Debug, Default)]
@@ -53,16 +48,15 @@ impl Records {
 
 /// Runs until it is aborted.
 pub(super) async fn run(uploader: Uploader) {
-    let budget = Semaphore::new(BUDGET_BYTES as usize);
     // This polls only the workers that were woken. Each poll of a large PUT hands the thread's tasks to another thread.
     let mut workers = FuturesUnordered::new();
     for _ in 0..WORKERS {
-        workers.push(work(&uploader, &budget));
+        workers.push(work(&uploader));
     }
     workers.next().await;
 }
 
-async fn work(uploader: &Uploader, budget: &Semaphore) {
+async fn work(uploader: &Uploader) {
     let Uploader { partitions, remote } = uploader;
     loop {
         let claim = remote.uploads.due.next().await;
@@ -74,7 +68,7 @@ async fn work(uploader: &Uploader, budget: &Semaphore) {
         let held = Arc::clone(&hosted);
         let verdict = partitions.blocking(move |it| it.examine_upload(&held, &config)).await;
         if let Ok(Verdict::Due { upload, bytes }) = verdict {
-            uploader.transfer(&hosted, &upload, bytes, budget).await;
+            uploader.transfer(&hosted, &upload, bytes).await;
             claim.requeue();
         } else {
             drop(claim);
@@ -85,21 +79,11 @@ async fn work(uploader: &Uploader, budget: &Semaphore) {
 
 impl Uploader {
     /// Makes one attempt to write the next run of an upload, whose records have `pending_bytes`.
-    async fn transfer(
-        &self,
-        hosted: &Arc<HostedPartition>,
-        upload: &Upload,
-        pending_bytes: u64,
-        budget: &Semaphore,
-    ) {
-        let Self { partitions, remote } = self;
+    async fn transfer(&self, hosted: &Arc<HostedPartition>, upload: &Upload, pending_bytes: u64) {
+        let partitions = &self.partitions;
         let object_bytes = partitions.config().remote.object_bytes as u64;
         let bytes_max = if upload.is_repeated { u64::MAX } else { object_bytes };
-        let bytes = pending_bytes.min(bytes_max);
-        self.pace(bytes).await;
-        let _reserved = budget.acquire_many(bytes.min(BUDGET_BYTES.into()) as u32).await;
-        // Another upload may have failed while this one waited.
-        remote.uploads.backoff.wait().await;
+        let _reserved = self.reserve(pending_bytes.min(bytes_max)).await;
 
         let records = read(partitions, hosted, upload, bytes_max).await;
         let (held, wanted) = (Arc::clone(hosted), *upload);
@@ -108,11 +92,9 @@ impl Uploader {
             hosted.upload.note_failed_read();
             return;
         };
-        if remote.bucket.put(&name.key(), parts).await.is_err() {
-            remote.uploads.backoff.fail(Instant::now(), partitions.services.platform.random.seed());
+        if self.put(&name.key(), parts).await.is_err() {
             return;
         }
-        remote.uploads.backoff.succeed();
         hosted.upload.note_upload();
         if upload.is_awaited && name.run.bytes < object_bytes {
             hosted.upload.note_hurried_run();
@@ -122,22 +104,6 @@ impl Uploader {
             partition.finish_upload(name.run);
         }
         partitions.proposals.want(hosted.key());
-    }
-
-    /// Waits until `remote.log.manager.copy.max.bytes.per.second` allows more bytes.
-    async fn pace(&self, bytes: u64) {
-        let throttle = &self.remote.uploads.throttle;
-        loop {
-            let rate = self.partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;
-            let now = self.partitions.services.platform.clock.instant();
-            let wait = throttle.wait(rate, now);
-            if wait.is_zero() {
-                throttle.note(bytes as usize, rate, now);
-                return;
-            }
-            // The rate may be raised meanwhile.
-            sleep(wait.min(TICK)).await;
-        }
     }
 }
 
@@ -156,8 +122,12 @@ async fn read(
         let Some(plan) = plan(hosted, from, limits) else { break };
         let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
         let held = Arc::clone(hosted);
-        let checked = partitions.blocking(move |it| check(it, &held, from, &loaded)).await;
-        let Ok(Some((piece, batches))) = checked else { break };
+        let checked = partitions.blocking(move |it| {
+            // The segment's map may change.
+            let piece = Bytes::copy_from_slice(&loaded);
+            check_piece(it, &held, from, &piece).map(|batches| (piece, batches))
+        });
+        let Ok(Some((piece, batches))) = checked.await else { break };
         records.bytes += piece.len() as u64;
         records.pieces.push(piece);
         records.batches.extend(batches);
@@ -172,22 +142,24 @@ fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Bo
     partition.log().read(from, limits).ok().map(Box::new)
 }
 
-/// Copies a piece out of its segment's map, and checks it: the upload may become the only copy. Damage alerts the scrubber.
-fn check(
+/// Checks a copy of the batches from an offset on: the upload may become the only one. Damage alerts the scrubber.
+pub(in crate::logs::remote) fn check_piece(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
     from: Offset,
-    loaded: &[u8],
-) -> Option<(Bytes, Vec<RecordBatch>)> {
-    let piece = Bytes::copy_from_slice(loaded);
-    // A gap is damage too, unless no other replica has anything better.
-    let allows_gaps = *hosted.scrutiny.lock() == Scrutiny::Off || !has_source(partitions, hosted);
+    piece: &Bytes,
+) -> Option<Vec<RecordBatch>> {
+    let (_, config) = partitions.hosted_with_config(hosted.key())?;
+    // Without compaction, a gap is damage too, unless no other replica has anything better.
+    let allows_gaps = config.cleanup_policy.compact
+        || *hosted.scrutiny.lock() == Scrutiny::Off
+        || !has_source(partitions, hosted);
     let batches = verified_batches(piece.clone()).ok();
     let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));
     if batches.is_none() {
         partitions.read_checks.suspect(hosted, Some(from));
     }
-    Some((piece, batches?))
+    batches
 }
 
 fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {

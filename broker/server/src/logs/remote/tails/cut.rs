@@ -1,0 +1,90 @@
+//! The cut through the logs. Commits wait for it, so it reads no file.
+
+use std::sync::Arc;
+
+use engine::metadata::backup::{Coverage, LogBackup};
+use protocol::ids::TopicName;
+use storage::log::Excerpt;
+use storage::remote::RemoteUpdate;
+
+use crate::logs::Partitions;
+use crate::logs::agenda::Chore;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::remote::proposals::current_epoch;
+use crate::logs::remote::upload::is_uploaded;
+
+/// A leader's log at one moment.
+#[derive(Debug)]
+pub(crate) struct LogCut {
+    /// Its entry in a backup, still without a series.
+    pub(super) log: LogBackup,
+    /// Its records after the runs, if it has any.
+    pub(super) tail: Option<(Arc<HostedPartition>, Excerpt)>,
+}
+
+impl Partitions {
+    /// Returns whether the start or the end of any log has moved since the last call. It visits only the partitions that were changed
+    /// or reviewed. Blocks.
+    pub(crate) fn take_changes(&self) -> bool {
+        let mut has_moved = false;
+        for visit in self.all_visits(Chore::Backup) {
+            let Ok(offsets) = visit.hosted.lock_briefly().map(|it| it.offsets()) else { continue };
+            let bounds = (offsets.start, offsets.end);
+            has_moved |= std::mem::replace(&mut *visit.hosted.probed.lock(), bounds) != bounds;
+            visit.end(None);
+        }
+        has_moved
+    }
+
+    /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It omits those that cannot be read or
+    /// trusted. Blocks.
+    pub(crate) fn cut_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogCut> {
+        let (topics, mut cuts) = (self.registry.topics(), Vec::new());
+        for topic in topics.all().filter(|it| !it.name.is_internal() && select(&it.name)) {
+            let is_backed_up = is_uploaded(&topic.name, &topic.config());
+            let hosted = topic.partitions.iter().flatten();
+            cuts.extend(hosted.filter_map(|hosted| self.cut_log(hosted, is_backed_up)));
+        }
+        cuts
+    }
+
+    fn cut_log(&self, hosted: &Arc<HostedPartition>, is_backed_up: bool) -> Option<LogCut> {
+        if !self.dirs[hosted.log_dir()].is_responsive() {
+            return None;
+        }
+        let partition = hosted.lock_briefly().ok()?;
+        // The image is read under the lock, so that it has the runs of all offloaded records.
+        let (image, key, offsets) = (self.image(), hosted.key(), partition.offsets());
+        let leader_epoch = current_epoch(&image, hosted, &partition)?;
+        let remote = image.remote().log(key).filter(|it| !partition.conflicts_with(it));
+        let mut remote = remote.cloned().unwrap_or_default();
+        if remote.start < offsets.start {
+            remote.apply(&remote.admit(RemoteUpdate::start_at(offsets.start)));
+        }
+        // The high watermark of a new leader may lie before committed records.
+        let end = offsets.end;
+        if !is_backed_up {
+            let log =
+                LogBackup::of_runs((key, leader_epoch), Some(&remote), end, Coverage::Excluded);
+            return Some(LogCut { log, tail: None });
+        }
+        if partition.log().suspect_from().is_some() {
+            return None;
+        }
+        let tail_start = remote.end().max(offsets.local_start);
+        let excerpt = (tail_start < end).then(|| partition.log().excerpt(tail_start));
+        let (series, coverage) = (None, Coverage::Complete);
+        Some(LogCut {
+            log: LogBackup {
+                partition: key,
+                leader_epoch,
+                remote,
+                tail_start,
+                end,
+                series,
+                coverage,
+            },
+            tail: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
+        })
+    }
+}

@@ -1,0 +1,71 @@
+//! The offsets that a [series](storage::remote::Series) has in the store.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use protocol::ids::{LeaderEpoch, Offset};
+
+/// A leader epoch, and the number of the log's truncations. While both stay the same, each offset keeps its record.
+type Origin = (LeaderEpoch, u64);
+
+/// A series, which has all batches from `first` to `end`.
+#[derive(Debug)]
+pub(super) struct Sent {
+    pub(super) number: u64,
+    origin: Origin,
+    first: Offset,
+    pub(super) end: Offset,
+    /// The bounds of the slices that the store has received before an earlier one.
+    ahead: BTreeMap<Offset, Offset>,
+}
+
+impl Sent {
+    /// Begins an empty series.
+    pub(super) fn new(number: u64, origin: Origin, first: Offset) -> Self {
+        Self { number, origin, first, end: first, ahead: BTreeMap::new() }
+    }
+
+    /// Returns whether it can supply a log from `tail_start` on. Once the runs have overtaken it, it would have a gap.
+    pub(super) fn continues(&self, origin: Origin, tail_start: Offset) -> bool {
+        self.origin == origin && (self.first..=self.end).contains(&tail_start)
+    }
+
+    /// Notes that the store has a slice.
+    pub(super) fn add(&mut self, slice: Range<Offset>) {
+        self.ahead.insert(slice.start, slice.end);
+        while let Some(next) = self.ahead.first_entry().filter(|next| *next.key() <= self.end) {
+            self.end = self.end.max(next.remove());
+        }
+        if self.ahead.is_empty() {
+            // An emptied map would keep its node.
+            self.ahead = BTreeMap::new();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ORIGIN: Origin = (LeaderEpoch(3), 1);
+
+    #[test]
+    fn a_series_does_not_grow_across_a_missing_slice() {
+        let mut sent = Sent::new(7, ORIGIN, Offset(10));
+        let ends = [20..30, 40..50, 10..20, 30..45].map(|slice| {
+            sent.add(Offset(slice.start)..Offset(slice.end));
+            sent.end.get()
+        });
+        assert_eq!(ends, [10, 10, 30, 50]);
+    }
+
+    #[test]
+    fn a_series_continues_only_in_the_same_log_and_where_it_meets_the_runs() {
+        let mut sent = Sent::new(7, ORIGIN, Offset(10));
+        sent.add(Offset(10)..Offset(20));
+        let continues = [9, 10, 20, 21].map(|start| sent.continues(ORIGIN, Offset(start)));
+        assert_eq!(continues, [false, true, true, false]);
+        assert!(!sent.continues((LeaderEpoch(4), 1), Offset(10)));
+        assert!(!sent.continues((LeaderEpoch(3), 2), Offset(10)));
+    }
+}

@@ -1,0 +1,124 @@
+//! The batches that a series lacks, and the rule for when they are too many.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::ids::Offset;
+use storage::log::Excerpt;
+use storage::remote::TailSlice;
+
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::remote::upload::check_piece;
+
+/// The number of runs that each partition may fill with unsent batches.
+const OWN_RUNS: u64 = 2;
+
+/// The size of the unsent batches beyond those runs, for all partitions together.
+const SHARED_BYTES: u64 = 1 << 30;
+
+/// The batches of a cut that are still to be read.
+#[derive(Debug)]
+pub(super) struct Unsent {
+    hosted: Arc<HostedPartition>,
+    pub(super) log_dir: LogDirId,
+    excerpt: Excerpt,
+    series: u64,
+    offsets: Range<Offset>,
+}
+
+impl Unsent {
+    pub(super) fn new(
+        hosted: Arc<HostedPartition>,
+        excerpt: Excerpt,
+        series: u64,
+        offsets: Range<Offset>,
+    ) -> Self {
+        Self { log_dir: hosted.log_dir(), hosted, excerpt, series, offsets }
+    }
+
+    /// Finds the first batch. Returns `None` if the log cannot be read. Blocks.
+    pub(super) fn locate(mut self, partitions: &Partitions) -> Option<Self> {
+        let skipped = self.excerpt.skip_to(self.offsets.start);
+        self.accept(partitions, skipped)?;
+        Some(self)
+    }
+
+    /// Returns the size of the batches, once they are [located](Self::locate).
+    pub(super) fn bytes(&self) -> u64 {
+        self.excerpt.bytes_left()
+    }
+
+    /// Returns whether all batches were read.
+    pub(super) fn is_empty(&self) -> bool {
+        self.offsets.is_empty()
+    }
+
+    /// Reads and checks the next batches. The position of their slice is 0. Returns `None` if the log cannot be read. Blocks.
+    pub(super) fn read(
+        &mut self,
+        partitions: &Partitions,
+        max_bytes: u64,
+    ) -> Option<(TailSlice, Bytes)> {
+        let read = self.excerpt.read(max_bytes);
+        let (first, piece) = (self.offsets.start, self.accept(partitions, read)?);
+        let batches = check_piece(partitions, &self.hosted, first, &piece)?;
+        let end = match batches.last().map(|batch| batch.header().next_offset()) {
+            // No checksum covers the offsets.
+            Some(end) if end <= first || end > self.offsets.end => {
+                partitions.read_checks.suspect(&self.hosted, Some(first));
+                return None;
+            }
+            Some(end) if self.bytes() > 0 => end,
+            _ => self.offsets.end,
+        };
+        self.offsets.start = end;
+        let (partition, series, bytes) = (self.hosted.key(), self.series, piece.len() as u64);
+        Some((TailSlice { partition, series, first, end, position: 0, bytes }, piece))
+    }
+
+    /// Returns the result of a read that has ended. A failure alerts the scrubber.
+    fn accept<T>(&self, partitions: &Partitions, read: io::Result<T>) -> Option<T> {
+        // A new topic with the same name may have files at the same paths.
+        if self.hosted.is_retired() {
+            return None;
+        }
+        if read.is_err() {
+            partitions.read_checks.suspect(&self.hosted, Some(self.offsets.start));
+        }
+        read.ok()
+    }
+}
+
+/// Removes the partitions that are *behind*: their tails would only compete with the runs that are about to have the same records.
+/// Sorts the others by size.
+pub(super) fn drop_behind<T>(all: &mut Vec<T>, bytes: impl Fn(&T) -> u64, run_bytes: u64) {
+    all.sort_by_cached_key(&bytes);
+    let mut excess = 0;
+    all.retain(|one| {
+        excess += bytes(one).saturating_sub(OWN_RUNS * run_bytes);
+        excess <= SHARED_BYTES
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Takes and returns sizes in MiB. A run has 32.
+    fn kept(mut sizes: Vec<u64>) -> Vec<u64> {
+        drop_behind(&mut sizes, |size| *size << 20, 32 << 20);
+        sizes
+    }
+
+    #[test]
+    fn each_partition_may_have_two_runs_and_the_smallest_share_a_gibibyte() {
+        assert_eq!(kept(vec![64; 1_000]).len(), 1_000);
+        assert_eq!(kept(vec![1_088, 1]), [1, 1_088]);
+        assert_eq!(kept(vec![1_089, 1]), [1]);
+        assert_eq!(kept(vec![9_000, 600, 564, 64, 588, 0]), [0, 64, 564, 588]);
+    }
+}

@@ -1,0 +1,203 @@
+//! The writer of tails: it reads one object at a time, and puts a few at once.
+//!
+//! An object takes its memory from the budget of the uploads in one step, and waits in their line. Neither side can thus block the other
+//! for good.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
+use platform::StoreError;
+use storage::remote::{TailDirectory, TailName, TailSlice};
+use tokio::sync::SemaphorePermit;
+
+use super::Tails;
+use super::unsent::{Unsent, drop_behind};
+use crate::logs::Partitions;
+use crate::logs::dirs::LogDirId;
+use crate::logs::reads::{joined, run_cold};
+use crate::logs::remote::upload::{PIECE_BYTES, TENANT, Uploader};
+use crate::scheduling::Tenant;
+
+/// The number of objects that are put at once.
+const PUTS_MAX: usize = 4;
+
+/// The number of partitions that one turn at a disk serves.
+const GROUP_MAX: usize = 64;
+
+/// The state that the workers share.
+struct Writer<'a> {
+    uploader: &'a Uploader,
+    tails: Mutex<&'a mut Tails>,
+    /// Locked by the worker that reads. It is sorted by log dir.
+    waiting: tokio::sync::Mutex<VecDeque<Unsent>>,
+}
+
+/// The content of a tail.
+#[derive(Default)]
+struct Content {
+    directory: TailDirectory,
+    pieces: Vec<Bytes>,
+    bytes: u64,
+}
+
+/// The batches that one turn at a disk has read.
+struct Piece {
+    slices: Vec<TailSlice>,
+    batches: Bytes,
+    /// The partitions of its group that have more.
+    rest: VecDeque<Unsent>,
+}
+
+/// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a partition that cannot be read.
+pub(super) async fn run(uploader: &Uploader, tails: &mut Tails, unsent: Vec<Unsent>) {
+    let mut located = locate(&uploader.partitions, unsent).await;
+    drop_behind(&mut located, Unsent::bytes, object_bytes(&uploader.partitions));
+    let waiting = tokio::sync::Mutex::new(by_log_dir(located));
+    let writer = Writer { uploader, tails: Mutex::new(tails), waiting };
+    let mut workers = FuturesUnordered::new();
+    for _ in 0..PUTS_MAX {
+        workers.push(writer.work());
+    }
+    // The first failure ends all workers. The bucket has logged it.
+    while let Some(Ok(())) = workers.next().await {}
+}
+
+impl Writer<'_> {
+    async fn work(&self) -> Result<(), StoreError> {
+        let services = &self.uploader.partitions.services;
+        while let Some((content, _reserved)) = self.read_object().await {
+            if content.directory.0.is_empty() {
+                continue;
+            }
+            let (chain, directory) = (self.tails.lock().chain, content.directory.encode());
+            let name = TailName {
+                chain,
+                node: services.node_id,
+                number: services.platform.random.seed(),
+                directory_bytes: directory.len() as u32,
+            };
+            let mut parts = content.pieces;
+            parts.insert(0, directory);
+            self.uploader.put(&name.key(), parts).await?;
+            self.tails.lock().add(name, &content.directory);
+        }
+        Ok(())
+    }
+
+    /// Reads the next object, and returns it with its share of the budget. Like a run, it may exceed its size by one batch.
+    async fn read_object(&self) -> Option<(Content, SemaphorePermit<'_>)> {
+        let partitions = &self.uploader.partitions;
+        let mut waiting = self.waiting.lock().await;
+        if waiting.is_empty() {
+            return None;
+        }
+        let bytes_max = object_bytes(partitions);
+        let bytes = waiting.iter().map(Unsent::bytes).sum::<u64>().min(bytes_max);
+        let reserved = self.uploader.reserve(bytes).await;
+        let mut content = Content::default();
+        while content.bytes < bytes_max {
+            let Some((log_dir, group)) = take_group(&mut waiting) else { break };
+            let room = PIECE_BYTES.min(bytes_max - content.bytes);
+            let read = move |partitions: &Partitions| read_piece(partitions, group, room);
+            let Some(piece) = in_turn(partitions, log_dir, read).await else { continue };
+            content.add(piece.slices, piece.batches);
+            piece.rest.into_iter().rev().for_each(|unsent| waiting.push_front(unsent));
+        }
+        Some((content, reserved))
+    }
+}
+
+impl Content {
+    /// Appends batches. A slice that continues the last one is merged with it.
+    fn add(&mut self, slices: Vec<TailSlice>, batches: Bytes) {
+        for slice in slices {
+            match self.directory.0.last_mut() {
+                Some(last) if last.partition == slice.partition && last.end == slice.first => {
+                    (last.end, last.bytes) = (slice.end, last.bytes + slice.bytes);
+                }
+                _ => self.directory.0.push(TailSlice { position: self.bytes, ..slice }),
+            }
+            self.bytes += slice.bytes;
+        }
+        self.pieces.push(batches);
+    }
+}
+
+fn object_bytes(partitions: &Partitions) -> u64 {
+    partitions.config().remote.object_bytes as u64
+}
+
+/// Finds the first batches, so that their sizes are known.
+async fn locate(partitions: &Arc<Partitions>, unsent: Vec<Unsent>) -> Vec<Unsent> {
+    let (mut waiting, mut located) = (by_log_dir(unsent), Vec::new());
+    while let Some((log_dir, group)) = take_group(&mut waiting) {
+        let locate_all = move |partitions: &Partitions| {
+            Vec::from_iter(group.into_iter().filter_map(|unsent| unsent.locate(partitions)))
+        };
+        located.extend(in_turn(partitions, log_dir, locate_all).await.unwrap_or_default());
+    }
+    located
+}
+
+fn by_log_dir(mut unsent: Vec<Unsent>) -> VecDeque<Unsent> {
+    unsent.sort_by_key(|it| it.log_dir);
+    unsent.into()
+}
+
+/// Takes the first partitions, as far as they are in one log dir.
+fn take_group(waiting: &mut VecDeque<Unsent>) -> Option<(LogDirId, VecDeque<Unsent>)> {
+    let log_dir = waiting.front()?.log_dir;
+    let count = waiting.iter().take(GROUP_MAX).take_while(|it| it.log_dir == log_dir).count();
+    Some((log_dir, waiting.drain(..count).collect()))
+}
+
+/// Runs reads in the turn of the uploads. Returns `None` if the disk does not respond.
+async fn in_turn<T: Send + 'static>(
+    partitions: &Arc<Partitions>,
+    log_dir: LogDirId,
+    read: impl FnOnce(&Partitions) -> T + Send + 'static,
+) -> Option<T> {
+    let (tenant, held) = (Tenant::Principal(TENANT.into()), Arc::clone(partitions));
+    run_cold(partitions, &tenant, log_dir, move || read(&held)).await.ok()
+}
+
+/// Reads one partition after the other, until the batches fill `room`. Blocks.
+fn read_piece(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut room: u64) -> Piece {
+    let (mut slices, mut pieces) = (Vec::new(), Vec::new());
+    while room > 0 {
+        let Some(mut unsent) = rest.pop_front() else { break };
+        let Some((slice, batches)) = unsent.read(partitions, room) else { continue };
+        room = room.saturating_sub(slice.bytes);
+        slices.push(slice);
+        pieces.push(batches);
+        if !unsent.is_empty() {
+            rest.push_front(unsent);
+        }
+    }
+    Piece { slices, batches: joined(pieces), rest }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{Offset, PartitionIndex, TopicId};
+
+    use super::*;
+
+    fn slice(index: i32, (first, end): (i64, i64), position: u64, bytes: u64) -> TailSlice {
+        let partition = (TopicId::ZERO, PartitionIndex(index));
+        TailSlice { partition, series: 7, first: Offset(first), end: Offset(end), position, bytes }
+    }
+
+    #[test]
+    fn a_partition_has_one_slice_however_many_pieces_were_read() {
+        let mut content = Content::default();
+        content.add(vec![slice(0, (0, 5), 0, 2), slice(1, (5, 6), 0, 1)], Bytes::from("aab"));
+        content.add(vec![slice(1, (6, 9), 0, 2), slice(2, (1, 2), 0, 1)], Bytes::from("bbc"));
+        let slices = [slice(0, (0, 5), 0, 2), slice(1, (5, 9), 2, 3), slice(2, (1, 2), 5, 1)];
+        assert_eq!(content.directory.0, slices);
+        assert_eq!(content.bytes, 6);
+    }
+}

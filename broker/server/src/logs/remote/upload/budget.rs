@@ -1,0 +1,50 @@
+//! The budget of memory and bandwidth that runs and tails share. No client's account pays it.
+
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
+use tokio::time::sleep;
+
+use super::TICK;
+use crate::logs::Partitions;
+use crate::scheduling::throttle::Throttle;
+
+/// The size of the objects in memory. A larger object takes all of it.
+const BUDGET_BYTES: u32 = 64 << 20;
+
+/// Serves its users in the order of their arrival.
+#[derive(Debug)]
+pub(super) struct Budget {
+    memory: Semaphore,
+    /// Locked by the user that is next.
+    throttle: Mutex<Throttle>,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self { memory: Semaphore::new(BUDGET_BYTES as usize), throttle: Mutex::default() }
+    }
+}
+
+impl Budget {
+    /// Waits until an object of this size may be read and written.
+    pub(super) async fn reserve(&self, partitions: &Partitions, bytes: u64) -> SemaphorePermit<'_> {
+        self.pace(partitions, bytes).await;
+        let reserved = self.memory.acquire_many(bytes.min(BUDGET_BYTES.into()) as u32).await;
+        reserved.expect("the semaphore is never closed")
+    }
+
+    /// Waits until `remote.log.manager.copy.max.bytes.per.second` allows more bytes.
+    async fn pace(&self, partitions: &Partitions, bytes: u64) {
+        let throttle = self.throttle.lock().await;
+        loop {
+            let rate = partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;
+            let now = partitions.services.platform.clock.instant();
+            let wait = throttle.wait(rate, now);
+            if wait.is_zero() {
+                throttle.note(bytes as usize, rate, now);
+                return;
+            }
+            // The rate may be raised meanwhile.
+            sleep(wait.min(TICK)).await;
+        }
+    }
+}
