@@ -14,6 +14,7 @@ pub mod machine;
 pub mod metadata;
 pub mod partition;
 pub mod reconcile;
+pub mod restore;
 pub mod share;
 pub mod switch;
 pub mod txn;

@@ -12,7 +12,6 @@ use std::io;
 use engine::metadata::{
     Image, LeaderChange, MetadataVersion, PartitionChangeRecord, ProducerIdsRecord, Record, framing,
 };
-use protocol::ids::{LeaderEpoch, ProducerId};
 use storage::dir::DirectoryId;
 use storage::disk::{Disk, write_file};
 
@@ -23,13 +22,6 @@ use super::writer::CONFIRMED_FILE;
 
 /// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
 const TERMS_SKIPPED: u64 = 1_000;
-
-/// The number of producer ids that a recovery skips. With a reused id, a new producer's batch could be dropped as a duplicate.
-const PRODUCER_IDS_SKIPPED: i64 = 1 << 32;
-
-/// The number of leader epochs that a recovery skips. With a reused epoch, a replica on a surviving data disk of a lost node
-/// would not notice that its log has diverged from the leader's.
-const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
 
 /// The size of the largest cluster in which the loss of a majority leaves only one node.
 const MEMBERS_MAX: usize = 3;
@@ -75,11 +67,11 @@ impl StoppedLog {
 
 /// Returns records that skip the producer ids and the leader epochs that the lost voters may have assigned.
 fn skip_used_ids(image: &Image) -> Batch {
-    let next = ProducerId(image.producer_ids().next.get().saturating_add(PRODUCER_IDS_SKIPPED));
+    let next = image.producer_ids().unused_id();
     let mut skips = vec![Record::from(ProducerIdsRecord { next })];
     for topic in image.topics().iter() {
         for (index, partition) in topic.numbered() {
-            let epoch = LeaderEpoch(partition.leader_epoch.get() + LEADER_EPOCHS_SKIPPED);
+            let epoch = partition.unused_epoch();
             let leader = Some(LeaderChange { leader: partition.leader, epoch });
             let change = partition.next_change(topic.id, index);
             skips.push(PartitionChangeRecord { leader, ..change }.into());

@@ -14,6 +14,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "controller group share txn switch",
             "coordinator",
             "reconcile",
+            "restore",
         ],
     ),
     (

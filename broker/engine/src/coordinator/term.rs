@@ -47,6 +47,8 @@ pub struct CoordinatorTerm<M: PartitionMachine> {
     stage: Stage<M>,
     /// The number of group generations that were started in this term by machines that have since been dropped.
     generations: u64,
+    /// The number of machines that were loaded in this term.
+    loads: u64,
     watch: Option<Arc<dyn DiskWatch>>,
 }
 
@@ -82,7 +84,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Creates the coordinator of `partition`, which this broker now leads in `epoch`.
     pub fn new(partition: TopicPartition, epoch: LeaderEpoch, config: M::Config) -> Self {
         let stage = Stage::Pending(Instant::default());
-        Self { partition, epoch, config, stage, generations: 0, watch: None }
+        Self { partition, epoch, config, stage, generations: 0, loads: 0, watch: None }
     }
 
     /// Lets `watch` see each append.
@@ -156,6 +158,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
                     let took = now.instant.since(began);
                     info!(%partition, records = counts.records, ?took, "{} loaded", M::NAME);
                 }
+                self.loads += 1;
                 let (machine, end) = loader.into_parts();
                 let host = Host::new(machine, M::reply_timeout(&self.config));
                 Stage::Active(Box::new(Active { host, loaded_end: Some(end) }))
@@ -194,6 +197,11 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             Stage::Active(active) => Some(active.host.machine()),
             _ => None,
         }
+    }
+
+    /// Returns the number of machines that were loaded in this term. A failed write replaces the machine.
+    pub fn loads(&self) -> u64 {
+        self.loads
     }
 
     /// Returns the ids whose footprints may have changed since the last call, or since the machine was loaded.

@@ -12,8 +12,11 @@
 //!
 //! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
 //! allows the offset to expire at all. An empty group is deleted with its last offset.
+//!
+//! An offset from a backup counts as committed at the first sweep, which runs as soon as its coordinator has loaded it.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use protocol::ids::{TimestampMs, TopicName};
 
@@ -30,6 +33,16 @@ use crate::machine::{Now, Out};
 use crate::metadata::Trash;
 
 impl Coordinator {
+    /// Returns the time from the replay to the first sweep.
+    pub(super) fn first_sweep_in(&self) -> Duration {
+        let topics = self.stored.groups().flat_map(|(_, group)| group.offsets.values());
+        let mut commits = topics.flat_map(|partitions| partitions.values());
+        match commits.any(|commit| commit.committed == CommittedOffset::UNDATED) {
+            true => Duration::ZERO,
+            false => self.config.sweep_interval(),
+        }
+    }
+
     /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that do not fit into one
     /// batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
@@ -106,7 +119,17 @@ impl Coordinator {
                     .place_of(topic, commit)
                     .filter(|place| *place != topic || !is_expired);
                 is_empty &= place.is_none();
+                let dated = |topic: &TopicName, committed| Record::Offset {
+                    group: id.clone(),
+                    topic: topic.clone(),
+                    partition: *partition,
+                    value: Some(CommittedOffset { committed, ..commit.clone() }),
+                };
                 if place == Some(topic) {
+                    // A new record would supersede the offset that a transaction has staged.
+                    if commit.committed == CommittedOffset::UNDATED && !is_staged {
+                        due.push(dated(topic, now.wall));
+                    }
                     continue;
                 }
                 let is_returning = topic.starts_with(Trash::PREFIX);
@@ -116,12 +139,7 @@ impl Coordinator {
                 {
                     // The new time tells the offset apart from those of earlier topics with this name.
                     let committed = if is_returning { now.wall } else { commit.committed };
-                    let (group, topic, value) = (
-                        id.clone(),
-                        place.clone(),
-                        Some(CommittedOffset { committed, ..commit.clone() }),
-                    );
-                    due.push(Record::Offset { group, topic, partition: *partition, value });
+                    due.push(dated(place, committed));
                 }
                 due.push(offset_tombstone(id, topic, *partition));
             }

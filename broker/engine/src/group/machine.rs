@@ -235,8 +235,7 @@ impl Coordinator {
         if std::mem::replace(&mut self.awake, true) {
             return;
         }
-        let interval = self.config.sweep_interval();
-        self.timers.set(Timer::Sweep, now.instant.after(interval));
+        self.timers.set(Timer::Sweep, now.instant.after(self.first_sweep_in()));
         for (id, group) in self.stored.groups().filter(|(_, group)| group.has_members()) {
             let metadata = group.metadata.as_ref().expect("a group with members has metadata");
             self.live.insert(id.clone(), ClassicGroup::loaded(id.clone(), metadata));

@@ -63,6 +63,7 @@
 //! [Share groups](share) and [streams groups](streams) have their own modules. Authorization is left to the host, which
 //! filters requests and responses.
 
+pub mod backup;
 mod classic;
 mod commit;
 mod config;

@@ -81,7 +81,7 @@ impl TopicMove {
 }
 
 /// Returns the name under which the offsets in a topic belong.
-fn place(image: &Image, id: TopicId) -> Option<TopicName> {
+pub(super) fn place(image: &Image, id: TopicId) -> Option<TopicName> {
     let hidden = || image.trash().get(id).map(|_| Trash::hidden_name(id));
     image.topics().by_id(id).map(|topic| topic.name.clone()).or_else(hidden)
 }

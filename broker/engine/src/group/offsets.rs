@@ -197,7 +197,7 @@ fn fetched_partition(partition: PartitionIndex, commit: &CommittedOffset) -> Fet
         offset: commit.offset,
         leader_epoch: commit.leader_epoch,
         metadata: commit.metadata.clone(),
-        committed: Some(commit.committed),
+        committed: Some(commit.committed).filter(|at| *at != CommittedOffset::UNDATED),
         error: ErrorCode::None,
     }
 }

@@ -96,6 +96,16 @@ impl Coordinator {
         states.filter(move |(_, state)| state.batches().iter().any(is_archiving)).map(|it| it.0)
     }
 
+    /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader and no group.
+    pub fn start_offsets(&self) -> Vec<Record> {
+        let record = |(key, known): (&Key, &State)| {
+            let (start, created) = (known.start, known.created);
+            let state = State { leader_epoch: -1, start, created, ..State::default() };
+            state.snapshot(key.clone(), created)
+        };
+        self.states.iter().map(record).collect()
+    }
+
     fn decide(
         &self,
         now: TimestampMs,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use protocol::ErrorCode;
+use protocol::control::Outcome;
 use protocol::ids::TimestampMs;
 
 use super::config::TransactionConfig;
@@ -30,6 +31,10 @@ pub struct Coordinator {
     pub(super) pending_markers: BTreeMap<TransactionalId, u64>,
     /// Soft state: the number of decisions so far.
     pub(super) decisions: u64,
+    /// The number of stored transactions that write their commit markers.
+    committing: usize,
+    /// The number of commits that the applied records have decided. It depends on how much of the log was compacted.
+    commits: u64,
     pub(super) timers: Timers,
     /// Soft state: the ids whose footprints may have changed since the host last asked.
     pub(super) resized: BTreeSet<TransactionalId>,
@@ -76,10 +81,14 @@ impl Machine for Coordinator {
         if self.awake {
             self.resized.insert(record.id.clone());
         }
-        match &record.value {
-            Some(value) => drop(self.stored.insert(record.id.clone(), value.clone())),
-            None => drop(self.stored.remove(&record.id)),
-        }
+        let before = match &record.value {
+            Some(value) => self.stored.insert(record.id.clone(), value.clone()),
+            None => self.stored.remove(&record.id),
+        };
+        let commits = record.value.as_ref().is_some_and(is_committing);
+        self.commits += u64::from(commits);
+        self.committing += usize::from(commits);
+        self.committing -= usize::from(before.as_ref().is_some_and(is_committing));
     }
 
     fn wake_at(&self) -> Option<Instant> {
@@ -101,6 +110,8 @@ impl Coordinator {
             previous_producers: BTreeMap::new(),
             pending_markers: BTreeMap::new(),
             decisions: 0,
+            committing: 0,
+            commits: 0,
             timers: Timers::default(),
             resized: BTreeSet::new(),
             awake: false,
@@ -117,6 +128,12 @@ impl Coordinator {
         self.pending_markers.get(id) == Some(&decision)
     }
 
+    /// Returns a number that grows with each decision to commit, or `None` while a commit writes its markers. If one machine returns the
+    /// same number twice, it has had no commit marker written in between.
+    pub fn completed_commits(&self) -> Option<u64> {
+        (self.committing == 0).then_some(self.commits)
+    }
+
     /// Returns the tickets that identify the waiting requests; see [`Self::abandon`].
     pub fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.waiting.values().flatten().map(|(_, ticket, _)| *ticket)
@@ -130,6 +147,9 @@ impl Coordinator {
 
     /// Checks the invariants that hold between inputs. The error names the one that is violated.
     pub fn check(&self) -> Result<(), String> {
+        if self.stored.values().filter(|it| is_committing(it)).count() != self.committing {
+            return Err("the commits that write their markers are miscounted".into());
+        }
         self.stored.values().try_for_each(Transaction::check)
     }
 
@@ -352,6 +372,37 @@ impl Coordinator {
                 out.record(Record { id: id.clone(), value: None });
                 self.previous_producers.remove(id);
             }
+        }
+    }
+}
+
+fn is_committing(transaction: &Transaction) -> bool {
+    transaction.state == State::Preparing(Outcome::Commit)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::ProducerId;
+
+    use super::*;
+
+    #[test]
+    fn only_commits_are_counted_and_only_once_all_have_their_markers() {
+        let mut coordinator = Coordinator::new(TransactionConfig::default());
+        let empty =
+            Transaction::empty(Producer::first(ProducerId(1)), MARKERS_WAIT, TimestampMs(0));
+        for (id, state, expected) in [
+            ("a", State::Ongoing, Some(0)),
+            ("a", State::Preparing(Outcome::Abort), Some(0)),
+            ("b", State::Preparing(Outcome::Commit), None),
+            ("c", State::Preparing(Outcome::Commit), None),
+            ("b", State::Complete(Outcome::Commit), None),
+            ("c", State::Complete(Outcome::Commit), Some(2)),
+            ("c", State::Ongoing, Some(2)),
+        ] {
+            let value = Some(Transaction { state, ..empty.clone() });
+            coordinator.apply(&Record { id: id.into(), value });
+            assert_eq!(coordinator.completed_commits(), expected, "{id} is {state:?}");
         }
     }
 }

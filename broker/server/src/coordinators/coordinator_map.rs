@@ -46,8 +46,8 @@ pub struct CoordinatorMap<M: PartitionMachine> {
     /// Provides the metadata image, to check which topics exist.
     controller: Arc<RaftHost>,
     coordinators: RwLock<BTreeMap<PartitionIndex, Arc<RunningCoordinator<M>>>>,
-    /// Incremented when a coordinator has become available, or may no longer be.
-    changed: watch::Sender<u64>,
+    /// Incremented after each step of a coordinator, which may have become available, or may no longer be.
+    pub(super) changed: watch::Sender<u64>,
     next_ticket: AtomicU64,
     /// Receives the messages that are not replies.
     outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
@@ -362,7 +362,15 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
 
     /// Reads from the coordinator's state machine, if it is loaded.
     pub(super) fn inspect<R>(&self, inspect: impl FnOnce(&M) -> R) -> Option<R> {
-        self.lock_with(Patience::Brief)?.term.machine().map(inspect)
+        self.inspect_term(|term| term.machine().map(inspect))
+    }
+
+    /// Reads from the coordinator's term, unless its disk is stuck.
+    pub(super) fn inspect_term<R>(
+        &self,
+        inspect: impl FnOnce(&CoordinatorTerm<M>) -> Option<R>,
+    ) -> Option<R> {
+        inspect(&self.lock_with(Patience::Brief)?.term)
     }
 
     /// Returns the ids whose footprints may have changed. A coordinator that is stuck keeps them for the next call.

@@ -1,7 +1,9 @@
 //! The group, transaction and share coordinators of this broker.
 
 mod backlogs;
+mod backup;
 mod charges;
+pub(crate) mod commit_hold;
 mod config_shares;
 pub(crate) mod coordinator_map;
 pub mod groups;
@@ -31,6 +33,7 @@ use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
+use self::commit_hold::CommitGate;
 use self::config_shares::ConfigShares;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
@@ -46,6 +49,7 @@ pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) share_states: Arc<ShareStates>,
+    pub(crate) commit_gate: Arc<CommitGate>,
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
@@ -71,6 +75,7 @@ impl Coordinators {
             groups: Arc::new(groups),
             transactions: Arc::new(transactions),
             share_states: Arc::new(share_states),
+            commit_gate: Arc::default(),
             markers: Mutex::new(Some(markers)),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
             config_shares: ConfigShares::default(),

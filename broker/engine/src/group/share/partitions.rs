@@ -163,6 +163,12 @@ impl ShareGroup {
         topics.map(|(id, it)| (id, &it.initialized | &it.initializing)).collect()
     }
 
+    /// Returns the records that recreate it without members.
+    pub(in crate::group) fn without_members(&self) -> impl Iterator<Item = Entry<Share>> {
+        let group = self.group.clone().map(|value| Entry::Group(Some(value)));
+        group.into_iter().chain(self.work.clone().map(|value| Entry::Work(Some(value))))
+    }
+
     /// Returns the number of those partitions in each topic, without a visit to them.
     pub(in crate::group) fn partition_counts(&self) -> BTreeMap<TopicId, usize> {
         let mut counts = BTreeMap::<TopicId, usize>::new();

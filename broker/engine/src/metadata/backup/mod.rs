@@ -11,6 +11,7 @@ pub use self::assembly::{Assembly, BrokerReport};
 pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
 use super::codec::{CodecError, Field, Reader, enums, put_varint, structs};
 use super::{Image, Record, framing};
+use crate::machine::fields::Encoded;
 
 const MAGIC: &[u8] = b"SWB1";
 const VERSION: u8 = 0;
@@ -129,6 +130,13 @@ impl Field for CoordinatorRecord {
             input.bytes(length).map(Bytes::copy_from_slice)
         };
         Ok(Self { key: take()?, value: take()? })
+    }
+}
+
+impl CoordinatorRecord {
+    /// Returns a record, unless it is a tombstone.
+    pub fn of(Encoded { key, value }: Encoded) -> Option<Self> {
+        Some(Self { key, value: value? })
     }
 }
 

@@ -11,6 +11,10 @@ use uuid::Uuid;
 /// The range of the first id. Programs that read JSON numbers as doubles are exact up to 2^53.
 const FIRST: Range<i64> = 1 << 40..1 << 52;
 
+/// The number of ids that a cluster skips after it has lost metadata. With a reused id, a new producer's batch could be dropped as a
+/// duplicate.
+const SKIPPED: i64 = 1 << 32;
+
 /// The assigned ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducerIds {
@@ -41,6 +45,11 @@ impl ProducerIds {
     pub fn next_unique(self, random: Uuid) -> ProducerId {
         let drawn = random.as_u64_pair().1.cast_signed().rem_euclid(FIRST.end - FIRST.start);
         if Self::is_low(self.next) { ProducerId(FIRST.start + drawn) } else { self.next }
+    }
+
+    /// Returns an id above all that metadata which is lost may have assigned.
+    pub fn unused_id(self) -> ProducerId {
+        ProducerId(self.next.get().saturating_add(SKIPPED))
     }
 
     pub(super) fn advance(&mut self, next: ProducerId) {

@@ -14,6 +14,10 @@ use crate::metadata::TopicRef;
 use crate::metadata::map::{Change, ChunkedMap};
 use crate::metadata::record::{PartitionChangeRecord, PartitionRecord, Record, TopicRecord};
 
+/// The number of leader epochs that a cluster skips after it has lost metadata. With a reused epoch, a replica or a client that has
+/// survived would not notice that its log has diverged from the leader's.
+const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
+
 /// All topics, by name and by id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Topics {
@@ -238,6 +242,11 @@ impl Partition {
     /// otherwise a partition that gets more replicas could not be written to until they have caught up.
     pub fn settled_replicas(&self) -> usize {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
+    }
+
+    /// Returns a leader epoch above all that metadata which is lost may have assigned.
+    pub fn unused_epoch(&self) -> LeaderEpoch {
+        LeaderEpoch(self.leader_epoch.get().saturating_add(LEADER_EPOCHS_SKIPPED))
     }
 
     /// Returns a record that only bumps the partition epoch. Callers override the fields that they change.

@@ -8,6 +8,7 @@ use protocol::control::Outcome;
 use protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId as WireProducerId};
 
 use super::{compatible_error, producer};
+use crate::Broker;
 use crate::api::prelude::*;
 
 /// The first version in which a producer gets a new epoch at the end of each transaction (KIP-890).
@@ -28,21 +29,31 @@ impl Api for EndTxnRequest {
             outcome: if request.committed { Outcome::Commit } else { Outcome::Abort },
             next: producer.next().filter(|_| version >= TXN_V2_SINCE),
         };
-        if version < TXN_V2_SINCE || end.next.is_some() {
-            let ended = broker.coordinators.transactions.call(end);
-            return Stage::waiting(async move { to_response(version, ended.await) });
+        if request.committed && broker.coordinators.commit_gate.is_closed() {
+            return Stage::Running(Box::pin(async move {
+                broker.coordinators.commit_gate.pass().await;
+                decide(broker, version, end)
+            }));
         }
-        Stage::running(async move {
-            match broker.coordinators.producer_ids.next(broker.epoch()).await {
-                Ok(fresh) => {
-                    let next = Some(Producer::first(fresh));
-                    let request = EndTransaction { next, ..end };
-                    to_response(version, broker.coordinators.transactions.call(request).await)
-                }
-                Err(error) => to_response(version, Err(error)),
-            }
-        })
+        decide(broker, version, end)
     }
+}
+
+fn decide(broker: Arc<Broker>, version: i16, end: EndTransaction) -> Stage<EndTxnResponse> {
+    if version < TXN_V2_SINCE || end.next.is_some() {
+        let ended = broker.coordinators.transactions.call(end);
+        return Stage::waiting(async move { to_response(version, ended.await) });
+    }
+    Stage::running(async move {
+        match broker.coordinators.producer_ids.next(broker.epoch()).await {
+            Ok(fresh) => {
+                let next = Some(Producer::first(fresh));
+                let request = EndTransaction { next, ..end };
+                to_response(version, broker.coordinators.transactions.call(request).await)
+            }
+            Err(error) => to_response(version, Err(error)),
+        }
+    })
 }
 
 fn to_response(version: i16, ended: Result<Producer, ErrorCode>) -> EndTxnResponse {

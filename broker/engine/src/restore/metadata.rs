@@ -1,0 +1,175 @@
+//! The first image of a restored cluster.
+//!
+//! As after an adoption, no partition has a leader, and all replicas are in sync. The first of them whose broker is unfenced leads.
+//! `min.insync.replicas` needs no change for fewer brokers, because the number of replicas caps it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use protocol::ids::{NodeId, PartitionIndex, TopicId};
+use protocol::placement::{self, State};
+
+use super::{Destination, announcement};
+use crate::metadata::backup::{Backup, BackupName};
+use crate::metadata::{
+    BackupRecord, ClusterRecord, ConfigResource, Image, PartitionRecord, ProducerIds,
+    ProducerIdsRecord, Record, RemoteLogRecord, ResourceKind, Topic,
+};
+
+/// Parts of the keys of Kafka's passwords and private keys. Only an adoption can have brought those into the metadata.
+const SENSITIVE: [&str; 6] =
+    ["password", "passphrase", "secret", "jaas", "ssl.keystore.key", "certificate"];
+
+/// The metadata of a restored cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Restored {
+    /// Its first image.
+    pub image: Image,
+    /// Sentences for the operator, which tell what was dropped or changed.
+    pub notes: Vec<String>,
+}
+
+/// Returns the metadata that a backup has for a new cluster.
+///
+/// # Panics
+///
+/// Panics if the destination has no broker.
+pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
+    assert!(!to.brokers.is_empty(), "a restore needs a broker");
+    let old = Image::default().apply(&backup.records);
+    let mut partitions = place(&old, to);
+    let mut image = Image::default();
+    image.fold(&ClusterRecord { cluster_id: to.cluster_id.as_str().into() }.into());
+    for record in old.to_records() {
+        if let Some(record) = kept(record, &mut partitions) {
+            image.fold(&record);
+        }
+    }
+    // A cluster that has only low ids draws its next block at random. Skipped ones would all count as ambiguous for a link.
+    if !ProducerIds::is_low(old.producer_ids().next) {
+        image.fold(&ProducerIdsRecord { next: old.producer_ids().unused_id() }.into());
+    }
+    for log in backup.logs.iter().filter(|log| !log.remote.spans.is_empty()) {
+        let (topic_id, partition) = log.partition;
+        for update in log.remote.to_updates() {
+            image.fold(&RemoteLogRecord { topic_id, partition, update: Some(update) }.into());
+        }
+    }
+    let BackupName { chain, round, time, .. } = announcement(name, to);
+    image.fold(&BackupRecord { chain, round, time }.into());
+    Restored { image, notes: notes(&old, to) }
+}
+
+type Partitions = BTreeMap<(TopicId, PartitionIndex), PartitionRecord>;
+
+/// Returns all partitions on their new brokers.
+fn place(old: &Image, to: &Destination) -> Partitions {
+    let candidate = |(id, rack): (NodeId, Option<String>)| placement::Broker {
+        id,
+        rack: rack.map(Arc::from),
+        state: State::Open,
+        room: None,
+    };
+    let brokers = Vec::from_iter(to.sorted_brokers().into_iter().map(candidate));
+    let mut placed = Partitions::new();
+    for topic in all_topics(old) {
+        let copies = topic.replication_factor().clamp(1, brokers.len());
+        // Each topic continues where the last one has ended, so that the brokers get equal shares.
+        let lists = placement::place(&brokers, placed.len(), topic.partitions.len(), copies);
+        for ((index, was), replicas) in topic.numbered().zip(lists) {
+            let record = PartitionRecord {
+                leader: None,
+                leader_epoch: was.unused_epoch(),
+                ..PartitionRecord::new(topic.id, index, &replicas, &replicas)
+            };
+            placed.insert((topic.id, index), record);
+        }
+    }
+    placed
+}
+
+/// Returns the topics, and then those in the trash.
+fn all_topics(image: &Image) -> impl Iterator<Item = &Arc<Topic>> {
+    let trashed = image.trash().oldest_first().into_iter();
+    image.topics().iter().chain(trashed.map(|it| &it.topic))
+}
+
+/// Returns a record of the old cluster's snapshot as the new cluster has it. Each kind is named, so that a new one needs a decision.
+fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
+    match record {
+        Record::Partition(it) => partitions.remove(&(it.topic_id, it.partition)).map(Record::from),
+        Record::Config(it) => (!is_dropped(&it.resource, &it.key)).then_some(it.into()),
+        Record::TrashState(mut it) => {
+            it.state.dropped.clear();
+            Some(it.into())
+        }
+        Record::Feature(_)
+        | Record::Topic(_)
+        | Record::ProducerIds(_)
+        | Record::ScramCredential(_)
+        | Record::Quota(_)
+        | Record::DelegationToken(_)
+        | Record::Acl(_)
+        | Record::TrashTopic(_)
+        | Record::RestoredTopic(_)
+        | Record::MissedMarker(_)
+        | Record::PurgedTopic(_) => Some(record),
+        // A link cannot continue logs whose open transactions were aborted. With stopped topics, it would still copy new topics and ACLs.
+        Record::Link(_) | Record::LinkedTopic(_) | Record::LinkedItem(_) => None,
+        Record::Cluster(_)
+        | Record::Broker(_)
+        | Record::BrokerEpochs(_)
+        | Record::RemoteLog(_)
+        | Record::Backup(_) => None,
+        // A snapshot has no changes.
+        Record::RemoveTopic(_)
+        | Record::RestoreTopic(_)
+        | Record::PartitionChange(_)
+        | Record::BrokerChange(_)
+        | Record::RemoveBroker(_) => None,
+    }
+}
+
+/// Returns whether a setting is about the old brokers, or is sensitive.
+fn is_dropped(resource: &ConfigResource, key: &str) -> bool {
+    match resource.kind {
+        ResourceKind::Broker => {
+            *resource != ConfigResource::all_brokers()
+                || SENSITIVE.iter().any(|part| key.contains(part))
+        }
+        ResourceKind::Topic => key.ends_with(".replication.throttled.replicas"),
+        ResourceKind::Group | ResourceKind::ClientMetrics => false,
+    }
+}
+
+fn notes(old: &Image, to: &Destination) -> Vec<String> {
+    let (mut notes, brokers) = (Vec::new(), to.sorted_brokers().len());
+    let reduced = old.topics().iter().filter(|it| it.replication_factor() > brokers).count();
+    if reduced > 0 {
+        notes.push(format!(
+            "The replication factor of {reduced} topic(s) is reduced to {brokers}, the number of brokers."
+        ));
+    }
+    let mut keys = BTreeSet::<&str>::new();
+    for (resource, values) in old.configs().iter() {
+        keys.extend(values.keys().map(|key| &**key).filter(|key| is_dropped(resource, key)));
+    }
+    if !keys.is_empty() {
+        let keys = Vec::from_iter(keys).join(", ");
+        notes.push(format!(
+            "Dynamic settings that are sensitive, or about the old brokers, are dropped: {keys}."
+        ));
+    }
+    notes.extend(old.links().iter().map(|link| {
+        let name = &link.spec.name;
+        format!("Link {name:?} has ended, as with `sapwood link finish --force`. Its topics, ACLs and quotas are ordinary ones.")
+    }));
+    if !old.trash().is_empty() {
+        notes.push(
+            "Deleted topics are still purged topic.delete.delay.ms after their deletion. To undelete older ones, raise it before you \
+             start the brokers."
+                .into(),
+        );
+    }
+    notes
+}

@@ -1,0 +1,321 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::coordinator::queues::{ShareGroupValue, SharePartitionsValue, ShareSnapshotValue};
+use protocol::ids::{ProducerId, TimestampMs};
+use protocol::link::{LinkSpec, LinkState};
+use protocol::messages::share::NamedPartitions;
+use protocol::messages::share_state::{EpochStart, StateBatch};
+use storage::remote::{RemoteLog, RemoteUpdate, Span, SpanId};
+
+use super::*;
+use crate::controller::{self, AnyConfig, Controller, Options, RegisterBroker};
+use crate::group::backup::Owners;
+use crate::group::records::CommittedOffset;
+use crate::group::roster::Entry;
+use crate::group::share::{Share, ShareHeartbeat};
+use crate::group::{Caller, GroupConfig, GroupId, MemberId};
+use crate::machine::{Effects, Machine, Now, Producer, Ticket};
+use crate::metadata::backup::{Backup, Coverage, LogBackup};
+use crate::metadata::{
+    BrokerRecord, ClusterRecord, ConfigRecord, ConfigResource, Link, LinkRecord, LinkedTopic,
+    LinkedTopicRecord, PartitionRecord, ProducerIdsRecord, Record, TopicRecord, Trash,
+    TrashTopicRecord,
+};
+
+/// Both topics are named `logs`.
+const DELETED: TopicId = TopicId(Uuid::from_u128(1));
+const LOGS: TopicId = TopicId(Uuid::from_u128(2));
+const DELETED_AT: i64 = 1_000;
+const FIRST: PartitionIndex = PartitionIndex(0);
+const END: Offset = Offset(90);
+const NEXT_PRODUCER: ProducerId = ProducerId(1 << 41);
+
+fn topic(name: &str) -> TopicName {
+    TopicName::new(name).expect("a valid name")
+}
+
+fn name() -> BackupName {
+    let (chain, kind) = (Uuid::from_u128(9), BackupKind::Consistent);
+    BackupName { round: 7, chain, time: TimestampMs(2_000), kind, cluster_id: "old".into() }
+}
+
+fn to(brokers: &[i32]) -> Destination {
+    let brokers = brokers.iter().map(|id| (NodeId(*id), None)).collect();
+    Destination { cluster_id: "new".into(), brokers }
+}
+
+fn topic_records(id: TopicId) -> Vec<Record> {
+    let replicas = [1, 2, 3].map(NodeId);
+    let partition = |index| PartitionRecord {
+        leader_epoch: LeaderEpoch(5),
+        eligible: [NodeId(2)].into(),
+        ..PartitionRecord::new(id, PartitionIndex(index), &replicas, &replicas[..1])
+    };
+    vec![TopicRecord { id, name: topic("logs") }.into(), partition(0).into(), partition(1).into()]
+}
+
+fn backup() -> Backup {
+    let set = |resource, key: &str| {
+        Record::from(ConfigRecord { resource, key: key.into(), value: Some("2".into()) })
+    };
+    let spec = LinkSpec { name: "kafka".into(), ..LinkSpec::default() };
+    let link = Link { spec, source_cluster_id: "source".into() };
+    let linked = LinkedTopic {
+        link: "kafka".into(),
+        source_id: LOGS,
+        state: LinkState::Joined,
+        since: TimestampMs(0),
+        epoch_shift: 0,
+        stopped: None,
+    };
+    let broker = BrokerRecord {
+        id: NodeId(1),
+        epoch: 1,
+        incarnation: Uuid::nil(),
+        log_dirs: vec![Uuid::from_u128(1)],
+        endpoints: Vec::new(),
+        rack: None,
+        fenced: false,
+    };
+    let mut records = vec![Record::from(ClusterRecord { cluster_id: "old".into() }), broker.into()];
+    records.extend(topic_records(DELETED));
+    records.push(TrashTopicRecord { id: DELETED, deleted_at: TimestampMs(DELETED_AT) }.into());
+    records.extend(topic_records(LOGS));
+    records.extend([
+        set(ConfigResource::topic(&topic("logs")), "min.insync.replicas"),
+        set(ConfigResource::topic(&topic("logs")), "leader.replication.throttled.replicas"),
+        set(ConfigResource::all_brokers(), "log.retention.ms"),
+        set(ConfigResource::all_brokers(), "listener.name.outer.ssl.key.password"),
+        set(ConfigResource::broker(NodeId(1)), "cordoned.log.dirs"),
+        ProducerIdsRecord { next: NEXT_PRODUCER }.into(),
+        LinkRecord { name: "kafka".into(), link: Some(Arc::new(link)) }.into(),
+        LinkedTopicRecord { topic_id: LOGS, topic: linked }.into(),
+    ]);
+    let epoch = LeaderEpoch(5);
+    let span = Span { id: SpanId { epoch, number: 1 }, first: Offset(10), end: END };
+    let mut remote = RemoteLog::default();
+    remote.apply(&RemoteUpdate { span: Some((span, epoch)), ..RemoteUpdate::start_at(Offset(20)) });
+    let logs = vec![
+        LogBackup::of_runs(((DELETED, FIRST), epoch), None, END, Coverage::Behind),
+        LogBackup::of_runs(((LOGS, FIRST), epoch), Some(&remote), END, Coverage::Complete),
+    ];
+    Backup { records, logs, ..Backup::default() }
+}
+
+fn restored(brokers: &[i32]) -> Image {
+    image(&name(), &backup(), &to(brokers)).image
+}
+
+/// Lets a machine handle an input, and applies its records.
+fn run<M: Machine>(machine: &mut M, now: Now, input: M::Input) -> Vec<M::Output> {
+    let mut out = Effects::new();
+    machine.handle(now, input, &mut out);
+    let (records, outputs) = out.into_parts();
+    records.iter().for_each(|record| machine.apply(record));
+    outputs.into_iter().map(|(_, output)| output).collect()
+}
+
+/// Returns the machine that a restore makes of the records of a backup. Only the first partitions have logs.
+fn revived<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
+    let backup = CoordinatorBackup {
+        topic: topic(M::TOPIC),
+        partition: FIRST,
+        leader_epoch: LeaderEpoch(0),
+        records: records.iter().map(M::encode).filter_map(CoordinatorRecord::of).collect(),
+    };
+    let mut machine = M::new(config);
+    for it in coordinator_records(&backup, &restored(&[4]), |it| (it.1 == FIRST).then_some(END)) {
+        machine
+            .apply(&M::decode(it.key, Some(it.value)).expect("it decodes").expect("a known kind"));
+    }
+    machine
+}
+
+fn revived_groups(records: &[group::Record]) -> group::Coordinator {
+    let mut old = group::Coordinator::new(GroupConfig::default());
+    records.iter().for_each(|record| old.apply(record));
+    let image = Image::default().apply(&backup().records);
+    revived(GroupConfig::default(), &Owners::new(&image).identify(old.lasting_records()))
+}
+
+fn commit(group: &str, topic: TopicName, offset: i64, at: i64) -> group::Record {
+    let value = Some(CommittedOffset {
+        offset: Offset(offset),
+        leader_epoch: LeaderEpoch(5),
+        metadata: "stream time".into(),
+        committed: TimestampMs(at),
+        expires: TimestampMs::NONE,
+        topic_id: TopicId::ZERO,
+    });
+    group::Record::Offset { group: GroupId::new(group), topic, partition: FIRST, value }
+}
+
+fn committed(of: &group::Coordinator, group: &str, topic: &TopicName) -> Option<CommittedOffset> {
+    of.stored().group(&GroupId::new(group))?.offset(topic, FIRST).cloned()
+}
+
+#[test]
+fn the_announcement_identifies_a_restore_and_is_the_only_own_backup() {
+    let announced = announcement(&name(), &to(&[4, 5]));
+    assert_eq!((announced.round, announced.kind), (8, BackupKind::Empty));
+    let image = restored(&[5, 4]);
+    assert!(announced.is_own(image.remote()) && !name().is_own(image.remote()));
+    let racks = vec![(NodeId(4), None), (NodeId(5), Some("a".into()))];
+    for other in [
+        announcement(&name(), &to(&[4])),
+        announcement(&name(), &Destination { brokers: racks, ..to(&[]) }),
+        announcement(&name(), &Destination { cluster_id: "other".into(), ..to(&[4, 5]) }),
+        announcement(&BackupName { round: 6, ..name() }, &to(&[4, 5])),
+    ] {
+        assert_ne!(other.chain, announced.chain);
+    }
+}
+
+#[test]
+fn an_image_keeps_the_topics_and_nothing_of_the_old_brokers() {
+    let Restored { image, notes } = image(&name(), &backup(), &to(&[4, 5]));
+    assert_eq!(image.check(), Ok(()));
+    assert_eq!(image, restored(&[5, 4]));
+    assert_eq!((image.cluster_id(), image.brokers().len()), (Some("new"), 0));
+    assert!(image.links().is_empty() && !image.links().is_copy(LOGS));
+    assert!(image.producer_ids().next > NEXT_PRODUCER);
+    let live = image.topics().by_id(LOGS).expect("it is kept");
+    let deleted = &image.trash().get(DELETED).expect("it is kept").topic;
+    for partition in live.partitions.iter().chain(&deleted.partitions) {
+        assert!(
+            *partition.replicas == [4, 5].map(NodeId) || *partition.replicas == [5, 4].map(NodeId)
+        );
+        assert_eq!((&partition.isr, partition.leader), (&partition.replicas, None));
+        assert!(partition.eligible.is_empty() && write_epoch(partition) > LeaderEpoch(5));
+    }
+    let keys = image.configs().iter().flat_map(|(_, values)| values.keys().map(|key| &**key));
+    assert_eq!(Vec::from_iter(keys), ["min.insync.replicas", "log.retention.ms"]);
+    let remote = Vec::from_iter(image.remote().logs());
+    assert_eq!(remote, [(&(LOGS, FIRST), &backup().logs[1].remote)]);
+    assert_eq!(notes.len(), 4, "{notes:?}");
+}
+
+#[test]
+fn the_first_broker_that_registers_leads_in_a_later_epoch() {
+    let before = restored(&[1, 5, 6]);
+    let mut controller =
+        Controller::new(before.clone(), Arc::new(Options::default()), Arc::new(AnyConfig));
+    let register = RegisterBroker {
+        id: NodeId(1),
+        cluster_id: Some("new".into()),
+        incarnation: Uuid::from_u128(2),
+        log_dirs: vec![Uuid::from_u128(2)],
+        endpoints: Vec::new(),
+        rack: None,
+        fenced: false,
+    };
+    run(&mut controller, Now::default(), controller::Input::Request(Ticket(1), register.into()));
+    assert_eq!(controller.image().check(), Ok(()));
+    for index in [0, 1].map(PartitionIndex) {
+        let was = before.partition("logs", index).expect("it exists");
+        let is = controller.image().partition("logs", index).expect("it exists");
+        assert_eq!((is.leader, is.isr.len()), (Some(NodeId(1)), 3));
+        assert!(is.leader_epoch > write_epoch(was));
+    }
+}
+
+#[test]
+fn committed_offsets_are_capped_and_stay_with_their_topics() {
+    let (logs, hidden, later) = (topic("logs"), Trash::hidden_name(DELETED), DELETED_AT + 1);
+    let staged = commit("staged", logs.clone(), 1, later).staged(Producer::first(ProducerId(1)));
+    let groups = revived_groups(&[
+        commit("behind", logs.clone(), 30, later),
+        commit("ahead", logs.clone(), 99, later),
+        commit("moved", hidden.clone(), 40, DELETED_AT),
+        commit("unmoved", logs.clone(), 50, DELETED_AT),
+        commit("gone", topic("gone"), 60, later),
+        staged.expect("an offset can be staged"),
+    ]);
+    for (group, expected) in [
+        ("behind", [Some(30), None]),
+        ("ahead", [Some(90), None]),
+        ("moved", [None, Some(40)]),
+        ("unmoved", [None, Some(50)]),
+    ] {
+        let offset = |topic| committed(&groups, group, topic).map(|it| it.offset.get());
+        assert_eq!([&logs, &hidden].map(offset), expected, "{group}");
+    }
+    assert_eq!(groups.stored().groups().count(), 4);
+    let kept = committed(&groups, "ahead", &logs).expect("it is kept");
+    assert_eq!((kept.leader_epoch, &*kept.metadata), (LeaderEpoch::NONE, "stream time"));
+}
+
+#[test]
+fn the_retention_of_offsets_begins_with_the_restored_cluster() {
+    let (logs, config) = (topic("logs"), GroupConfig::default());
+    let mut groups = revived_groups(&[commit("g", logs.clone(), 30, DELETED_AT + 1)]);
+    let first = Now { wall: TimestampMs(1_700_000_000_000), ..Now::default() };
+    run(&mut groups, first, group::Input::Tick);
+    assert_eq!(committed(&groups, "g", &logs).map(|it| it.committed), Some(first.wall));
+
+    let retention = config.offsets_retention;
+    let wall = TimestampMs(first.wall.get() + retention.as_millis() as i64);
+    run(&mut groups, Now { instant: first.instant.after(retention), wall }, group::Input::Tick);
+    assert_eq!(committed(&groups, "g", &logs), None);
+}
+
+#[test]
+fn a_share_group_returns_with_its_partitions_and_without_members() {
+    let id = GroupId::new("queue");
+    let known =
+        NamedPartitions { topic_id: LOGS.0, topic_name: "logs".into(), partitions: vec![0] };
+    let work = SharePartitionsValue { initialized_topics: vec![known], ..Default::default() };
+    let entries: [Entry<Share>; 3] = [
+        Entry::Group(Some(ShareGroupValue { epoch: 8, metadata_hash: 0 })),
+        Entry::Work(Some(work)),
+        Entry::Member(MemberId::new("old"), Some(Default::default())),
+    ];
+    let mut groups =
+        revived_groups(&entries.map(|it| group::Record::Share(id.clone(), Box::new(it))));
+    let caller = Caller {
+        group: id,
+        member: MemberId::new("new"),
+        client_id: "".into(),
+        client_host: "".into(),
+        session_timeout: Duration::from_secs(45),
+        assignment_interval: Duration::ZERO,
+        size_max: 1,
+        image: Arc::new(restored(&[4])),
+    };
+    let join = ShareHeartbeat { caller, epoch: 0, rack: None, topics: Some(vec!["logs".into()]) };
+    let outputs = run(&mut groups, Now::default(), group::Input::Request(Ticket(1), join.into()));
+    let group::Reply::ShareHeartbeat(Ok(reply)) = &outputs[0].reply else { panic!("{outputs:?}") };
+    assert_eq!(reply.epoch, 9);
+    // The partition that was added to the topic is read from its start.
+    assert_eq!(reply.work.initialize, [(LOGS, 1, 0)]);
+}
+
+#[test]
+fn a_share_partition_continues_at_its_start_offset_in_any_epoch() {
+    let config = share::ShareConfig { updates_max: 2, reply_timeout: Duration::from_secs(5) };
+    let key = share::Key { group: "queue".into(), topic: LOGS, partition: FIRST };
+    for (start_offset, start) in [(-1, -1), (30, 30), (99, 90)] {
+        let accepted = StateBatch {
+            first_offset: 100,
+            last_offset: 110,
+            delivery_state: 2,
+            delivery_count: 1,
+        };
+        let state = ShareSnapshotValue {
+            state_epoch: 8,
+            leader_epoch: 5,
+            start_offset,
+            state_batches: vec![accepted],
+            ..Default::default()
+        };
+        let mut old = share::Coordinator::new(config.clone());
+        old.apply(&share::Record::Snapshot(key.clone(), Some(state)));
+        let mut states: share::Coordinator = revived(config.clone(), &old.start_offsets());
+        let epoch_starts = vec![EpochStart { epoch: 1, offset: 0 }];
+        let read = share::Request::Read { leader_epoch: 1, epoch_starts };
+        let read = share::Input::Request(Ticket(1), key.clone(), read);
+        let expected = share::Stored { leader_epoch: 1, start, ..share::Stored::default() };
+        assert_eq!(run(&mut states, Now::default(), read)[0].1, Ok(share::Reply::State(expected)));
+    }
+}

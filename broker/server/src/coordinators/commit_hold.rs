@@ -1,0 +1,173 @@
+//! The transaction coordinators' part in a backup, which is consistent only if no transaction commits while it is noted.
+//!
+//! A hold delays commits, which makes that likely. Only the comparison of two [`Reading`]s makes it safe.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use engine::txn;
+use platform::watch;
+use protocol::ids::{LeaderEpoch, PartitionIndex};
+use tokio::time::{Instant, timeout_at};
+
+use super::coordinator_map::RunningCoordinator;
+use super::transactions::Transactions;
+use crate::Broker;
+
+/// The maximum time for which a hold delays commits.
+const HOLD_MAX: Duration = Duration::from_millis(500);
+
+type Running = RunningCoordinator<txn::Coordinator>;
+
+/// The place where requests to commit wait during a hold.
+#[derive(Debug, Default)]
+pub(crate) struct CommitGate {
+    /// The deadline of each [`Closure`].
+    deadlines: watch::Sender<Vec<Instant>>,
+    /// True if there is any.
+    is_closed: AtomicBool,
+}
+
+/// Keeps the gate closed until it is dropped, or until its deadline.
+#[derive(Debug)]
+struct Closure {
+    gate: Arc<CommitGate>,
+    until: Instant,
+}
+
+/// A delay of commits, and the coordinators that had none under way when it began.
+#[derive(Debug)]
+pub(crate) struct CommitHold {
+    transactions: Arc<Transactions>,
+    drained: Vec<(PartitionIndex, Reading)>,
+    _closure: Closure,
+}
+
+/// The state of a coordinator in which no commit writes its markers.
+#[derive(Debug)]
+struct Reading {
+    /// The term. A broker may begin a second one in the same leader epoch.
+    coordinator: Weak<Running>,
+    epoch: LeaderEpoch,
+    /// The number of the machine within the term, and its number of commits.
+    counts: (u64, u64),
+}
+
+impl CommitGate {
+    /// Returns whether a commit may have to wait.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Acquire)
+    }
+
+    /// Waits until the gate is open. Holds that begin meanwhile do not extend the deadline.
+    pub(crate) async fn pass(&self) {
+        let Some(until) = self.deadlines.borrow().iter().max().copied() else { return };
+        let mut deadlines = self.deadlines.subscribe();
+        let opened = deadlines.wait_for(|all| all.iter().all(|it| *it <= Instant::now()));
+        drop(timeout_at(until, opened).await);
+    }
+
+    fn close(self: &Arc<Self>) -> Closure {
+        let until = Instant::now() + HOLD_MAX;
+        self.change(|deadlines| deadlines.push(until));
+        Closure { gate: Arc::clone(self), until }
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Vec<Instant>)) {
+        self.deadlines.send_modify(|deadlines| {
+            change(deadlines);
+            self.is_closed.store(!deadlines.is_empty(), Ordering::Release);
+        });
+    }
+}
+
+impl Drop for Closure {
+    fn drop(&mut self) {
+        self.gate.change(|deadlines| {
+            if let Some(at) = deadlines.iter().position(|it| *it == self.until) {
+                deadlines.swap_remove(at);
+            }
+        });
+    }
+}
+
+impl Broker {
+    /// Delays new commits, and waits until the earlier ones have written their markers. Both end after [`HOLD_MAX`].
+    pub(crate) async fn hold_commits(self: &Arc<Self>) -> CommitHold {
+        let closure = self.coordinators.commit_gate.close();
+        let transactions = Arc::clone(&self.coordinators.transactions);
+        let _ = timeout_at(closure.until, drain(&transactions)).await;
+        let read = |it: &Arc<Running>| Some((it.hosted.id.partition, Reading::of(it)?));
+        let drained = transactions.all().iter().filter_map(read).collect();
+        CommitHold { transactions, drained, _closure: closure }
+    }
+}
+
+impl CommitHold {
+    /// Ends the delay. Returns the coordinators that have had no commit under way since it began.
+    pub(crate) fn release(self) -> Vec<(PartitionIndex, LeaderEpoch)> {
+        let quiet = |(partition, first): &(PartitionIndex, Reading)| {
+            let second = Reading::of(&self.transactions.at(*partition)?)?;
+            let is_same_term = first.coordinator.ptr_eq(&second.coordinator);
+            (is_same_term && first.counts == second.counts).then_some((*partition, first.epoch))
+        };
+        self.drained.iter().filter_map(quiet).collect()
+    }
+}
+
+impl Reading {
+    /// Returns `None` if the coordinator is not loaded, or has a commit under way.
+    fn of(coordinator: &Arc<Running>) -> Option<Self> {
+        let counts = coordinator
+            .inspect_term(|term| Some((term.loads(), term.machine()?.completed_commits()?)))?;
+        Some(Self { coordinator: Arc::downgrade(coordinator), epoch: coordinator.epoch, counts })
+    }
+}
+
+/// Waits until each loaded coordinator has been without a commit under way.
+async fn drain(transactions: &Transactions) {
+    let mut steps = transactions.changed.subscribe();
+    for coordinator in transactions.all() {
+        while coordinator.inspect(txn::Coordinator::completed_commits) == Some(None) {
+            steps.changed().await.expect("the coordinators hold the sender");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use tokio::time::advance;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_commit_passes_once_all_holds_have_ended() {
+        let gate = Arc::<CommitGate>::default();
+        assert!(!gate.is_closed());
+        let (first, second) = (gate.close(), gate.close());
+        let mut commit = Box::pin(gate.pass());
+        drop(second);
+        assert!(gate.is_closed() && commit.as_mut().now_or_never().is_none());
+        drop(first);
+        assert!(!gate.is_closed() && commit.now_or_never().is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn neither_a_forgotten_hold_nor_a_later_one_extends_the_wait() {
+        let (gate, began) = (Arc::<CommitGate>::default(), Instant::now());
+        let _forgotten = gate.close();
+        let mut commit = Box::pin(gate.pass());
+        assert!(commit.as_mut().now_or_never().is_none());
+        advance(HOLD_MAX / 2).await;
+        let later = gate.close();
+        commit.await;
+        assert!(began + HOLD_MAX <= Instant::now() && Instant::now() < later.until);
+
+        let mut commit = Box::pin(gate.pass());
+        assert!(commit.as_mut().now_or_never().is_none());
+        drop(later);
+        assert!(commit.now_or_never().is_some());
+    }
+}
