@@ -136,8 +136,10 @@ pub fn check_together(
             "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
         )));
     }
-    tiering::check_topic(topic, &TopicConfig::of(all, overrides), &all.remote)
-        .map_err(AlterError::Contradiction)
+    // A topic that inherits compaction must not lose it merely by becoming tiered.
+    let cleanup_policy = TopicConfig::resolve(all, overrides).cleanup_policy;
+    let config = TopicConfig { cleanup_policy, ..TopicConfig::of(all, overrides) };
+    tiering::check_topic(topic, &config, &all.remote).map_err(AlterError::Contradiction)
 }
 
 /// Checks the overrides of a group against each other, and against the broker's values and limits.

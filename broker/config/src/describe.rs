@@ -16,7 +16,9 @@ use super::row::{InheritedRow, Row, Update};
 use super::rows::{SECTIONS, broker_rows};
 use super::synonyms::{self, Synonym};
 use super::target::Target;
-use super::topic::{EARLY_DELETION, TOPIC_ROWS, TopicConfig, inherits_retention};
+use super::topic::{
+    EARLY_DELETION, TOPIC_ROWS, TopicConfig, inherits_cleanup_policy, inherits_retention,
+};
 use super::value::Kind;
 
 /// A key in the response.
@@ -57,7 +59,10 @@ pub struct DescribedSynonym {
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
     let (nothing, inherits) = (Layers::default(), inherits_retention(overrides));
     let describe = |key: &'static InheritedRow| {
-        let is_withheld = !inherits && EARLY_DELETION.contains(&key.row.key);
+        let is_withheld = match key.row.key {
+            "cleanup.policy" => !inherits_cleanup_policy(overrides),
+            other => !inherits && EARLY_DELETION.contains(&other),
+        };
         let layers = if is_withheld { &nothing } else { layers };
         let own = overrides.value(key.row.key);
         inherited(layers, &key.row, key.broker_key, own, ConfigSource::Topic)

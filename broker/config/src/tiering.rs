@@ -125,7 +125,7 @@ fn check_local_retention(
 mod tests {
     use std::collections::BTreeMap;
 
-    use crate::{Loaded, Sources, Target, alter, load};
+    use crate::{Loaded, Sources, Target, TopicConfig, alter, load};
 
     fn loaded(settings: &str) -> Loaded {
         let overrides = settings.split_whitespace().map(String::from).collect();
@@ -165,6 +165,16 @@ mod tests {
         assert!(refusal(store, "__consumer_offsets", "").contains("internal"));
         let compacting = format!("{store} log.cleanup.policy=compact");
         assert!(refusal(&compacting, "t", "").contains("needs cleanup.policy=delete"));
+    }
+
+    #[test]
+    fn a_later_default_does_not_compact_a_tiered_topic() {
+        let broker = loaded("remote.store.url=s3://logs log.cleanup.policy=compact");
+        for (is_tiered, compacts) in [("true", false), ("false", true)] {
+            let overrides = BTreeMap::from([("remote.storage.enable", is_tiered)]);
+            let policy = TopicConfig::of(broker.config(), &overrides).cleanup_policy;
+            assert_eq!((policy.compact, policy.delete), (compacts, !compacts));
+        }
     }
 
     #[test]

@@ -118,7 +118,8 @@ inherited_keys! {
     remote_log_copy_disable: bool = "remote.log.copy.disable", Check::Any, fixed("false");
     /// If true, `remote.storage.enable` may be disabled. That deletes the records that only the object store has.
     remote_log_delete_on_disable: bool = "remote.log.delete.on.disable", Check::Any, fixed("false");
-    /// If false, the topic's records stay out of the object store. A tiered topic needs it to be true. Sapwood-specific.
+    /// If false, the topic's records stay out of the object store. A tiered topic needs it to be true. If true, a compacted topic keeps
+    /// each tombstone until the store has it. Sapwood-specific.
     remote_backup_enable: bool = "remote.backup.enable", Check::Any, fixed("true");
 
     no_effect {
@@ -142,8 +143,16 @@ pub(crate) fn inherits_retention(overrides: &impl Overrides) -> bool {
         && !overrides.keys().any(|key| key.starts_with("retention."))
 }
 
+/// Returns whether a topic takes `cleanup.policy` from the cluster. A tiered topic does not: a later default must not compact it.
+pub(crate) fn inherits_cleanup_policy(overrides: &impl Overrides) -> bool {
+    !overrides
+        .value("remote.storage.enable")
+        .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+}
+
 impl TopicConfig {
-    /// Like [`Self::resolve`], but keeps the broker's values for early deletion from a topic with a retention of its own.
+    /// Like [`Self::resolve`], but keeps the broker's values for early deletion from a topic with a retention of its own, and its
+    /// cleanup policy from a tiered topic.
     pub(crate) fn of(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
         let mut config = Self::resolve(broker, overrides);
         let values = [&mut config.retention_topic_bytes, &mut config.retention_min_ms];
@@ -151,6 +160,9 @@ impl TopicConfig {
             if *value >= 0 && overrides.value(key).is_none() && !inherits_retention(overrides) {
                 *value = -1;
             }
+        }
+        if !inherits_cleanup_policy(overrides) && overrides.value("cleanup.policy").is_none() {
+            config.cleanup_policy = CleanupPolicy { compact: false, delete: true };
         }
         config
     }
