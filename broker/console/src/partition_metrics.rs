@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use engine::metadata::{Image, Partition};
-use engine::partition::Offsets;
+use engine::partition::{Offsets, Tier};
 use protocol::ids::{NodeId, TopicPartition};
 use server::Broker;
 use server::logs::hosted::HostedPartition;
@@ -201,9 +201,7 @@ impl Replica {
             lost_records: log.lost().map(|lost| lost.up_to.get() - lost.from.get()),
             write_rate,
             upload_lag: hosted.upload_lag_bytes(),
-            remote_size: partition
-                .tier()
-                .map_or(0, |it| it.runs().iter().map(|run| run.bytes).sum()),
+            remote_size: partition.tier().and_then(Tier::stored_bytes).unwrap_or(0),
             follower_lag,
             min_isr: partition.leader().is_ok().then_some(min_isr),
         })

@@ -55,7 +55,7 @@ fn topics_with_history(dir: &Path, image: &Image) -> io::Result<BTreeSet<TopicNa
         let Some(Folder::Partition(id)) = Folder::parse(&entry.name) else { continue };
         let topic = image.topic(&id.topic);
         let remote = topic.and_then(|topic| image.remote().log((topic.id, id.partition)));
-        let Some(remote) = remote.filter(|remote| !remote.spans.is_empty()) else { continue };
+        let Some(remote) = remote.filter(|remote| remote.may_have_history()) else { continue };
         let first = Segment::list(&dir.join(&entry.name))?.iter().map(|segment| segment.base).min();
         if first.max(starts.get(&id).copied()).is_none_or(|start| start > remote.start) {
             topics.insert(id.topic);
@@ -79,7 +79,7 @@ mod tests {
         let (topic_id, partition) = (TopicId::ZERO, PartitionIndex(0));
         let id = SpanId { epoch: LeaderEpoch(0), number: 1 };
         let span = Some((Span { id, first: Offset::ZERO, end: Offset(9) }, id.epoch));
-        let update = Some(RemoteUpdate { start: Offset(3), span });
+        let update = Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(3)) });
         let name = TopicName::new("clicks").expect("a valid name");
         let image = Image::default().apply(&[
             TopicRecord { id: topic_id, name }.into(),

@@ -34,7 +34,7 @@ pub(super) struct Retain<'a> {
     pub(super) transactions: Transactions,
     pub(super) now: TimestampMs,
     pub(super) delete_retention_ms: i64,
-    pub(super) keeps_expired: bool,
+    pub(super) keeps_expired_from: Offset,
     pub(super) unpacked_bytes_max: usize,
     /// The aborted transactions whose markers are kept in the segment that is being written.
     pub(super) aborted: Vec<AbortedTransaction>,
@@ -113,7 +113,7 @@ impl Retain<'_> {
             match self.marker_use(batch)? {
                 Some(MarkerUse::Spent) => {
                     decision.spent = true;
-                    decision.discard = self.is_past(delete_horizon(header)) && !is_producers_last;
+                    decision.discard = self.has_expired(header) && !is_producers_last;
                 }
                 Some(MarkerUse::NeededForAbort(transaction)) => self.aborted.push(transaction),
                 Some(MarkerUse::Needed) | None => {}
@@ -173,11 +173,13 @@ impl Retain<'_> {
         }
         let Some(key) = record.key else { return false };
         let is_latest = self.map.get(key).is_none_or(|latest| offset >= latest);
-        is_latest && (record.value.is_some() || !self.is_past(delete_horizon(header)))
+        is_latest && (record.value.is_some() || !self.has_expired(header))
     }
 
-    fn is_past(&self, horizon: Option<TimestampMs>) -> bool {
-        !self.keeps_expired && horizon.is_some_and(|horizon| horizon <= self.now)
+    /// Returns whether the tombstones or the marker of a batch may be dropped.
+    fn has_expired(&self, header: &BatchHeader) -> bool {
+        header.last_offset() < self.keeps_expired_from
+            && delete_horizon(header).is_some_and(|horizon| horizon <= self.now)
     }
 }
 

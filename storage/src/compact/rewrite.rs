@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use protocol::batch::BatchError;
 use protocol::control::EndTransactionMarker;
-use protocol::ids::{ProducerId, TimestampMs};
+use protocol::ids::{Offset, ProducerId, TimestampMs};
 
 use super::offset_map::{Full, OffsetMap};
 use super::retain::{Kept, LastRecord, Retain};
@@ -39,8 +39,9 @@ const BUFFER_LEN: usize = 1 << 20;
 pub struct Rules {
     /// `delete.retention.ms`: the time that a tombstone is kept after the first round that saw it.
     pub delete_retention_ms: i64,
-    /// True if tombstones and transaction markers stay even after that time, because a replica may not have copied them yet.
-    pub keeps_expired: bool,
+    /// The offset from which tombstones and transaction markers stay even after that time, because a replica or the backup may not have
+    /// copied them yet.
+    pub keeps_expired_from: Offset,
     /// `segment.bytes`: the maximum size of a rewritten segment.
     pub segment_bytes: u64,
     /// `log.cleaner.dedupe.buffer.size`: the memory for the map.
@@ -220,7 +221,7 @@ impl<'a> Round<'a> {
                 transactions: Transactions::new(self.aborted.iter().copied()),
                 now: self.now,
                 delete_retention_ms: self.rules.delete_retention_ms,
-                keeps_expired: self.rules.keeps_expired,
+                keeps_expired_from: self.rules.keeps_expired_from,
                 unpacked_bytes_max: self.rules.unpacked_bytes_max,
                 aborted: Vec::new(),
             },

@@ -180,7 +180,7 @@ impl World {
         let producers = self.last_records();
         let rules = Rules {
             delete_retention_ms: RETENTION_MS,
-            keeps_expired: false,
+            keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 2000,
             map_bytes_max: map_bytes,
             unpacked_bytes_max: 1 << 20,

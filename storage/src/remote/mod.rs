@@ -9,7 +9,7 @@ mod run_index;
 mod tail;
 mod tail_directory;
 
-pub use remote_log::{RemoteLog, RemoteUpdate, Span};
+pub use remote_log::{Generation, RemoteLog, RemoteUpdate, Span};
 pub use run::{RUNS_PREFIX, Run, RunName, SpanId};
 pub use run_error::{RunError, verified_batches};
 pub use run_index::RunIndex;

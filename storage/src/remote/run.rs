@@ -35,8 +35,21 @@ pub struct Run {
 pub struct SpanId {
     /// The epoch of the leader that uploads it. No later leader can extend it.
     pub epoch: LeaderEpoch,
-    /// A random number, because a copy of the cluster reaches the same epochs with other records.
+    /// A random number, because a copy of the cluster reaches the same epochs with other records. In a compacted log, its upper half
+    /// is the number of the span's [generation](super::Generation).
     pub number: u64,
+}
+
+impl SpanId {
+    /// Returns the id of a span of a compacted log.
+    pub fn in_generation(epoch: LeaderEpoch, generation: u32, random: u64) -> Self {
+        Self { epoch, number: (u64::from(generation) << 32) | (random & u64::from(u32::MAX)) }
+    }
+
+    /// Returns the number of the span's generation. It has a meaning only in a compacted log.
+    pub fn generation(self) -> u32 {
+        (self.number >> 32) as u32
+    }
 }
 
 /// The name of a run in the store.

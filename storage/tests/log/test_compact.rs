@@ -17,7 +17,7 @@ use crate::support::{DIR, all, append, by, flush, open, open_with, opening, read
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
 const RULES: Rules = Rules {
     delete_retention_ms: 1000,
-    keeps_expired: false,
+    keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 1000,
     map_bytes_max: 1 << 16,
     unpacked_bytes_max: 1 << 20,

@@ -18,7 +18,7 @@ use crate::support::{flush, mem_disk, open, read_all};
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
 const RULES: Rules = Rules {
     delete_retention_ms: 1000,
-    keeps_expired: false,
+    keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 600,
     map_bytes_max: 1 << 16,
     unpacked_bytes_max: 1 << 20,

@@ -178,7 +178,7 @@ fn compact(log: &mut Log, to_end: bool) -> Files {
     let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
     let rules = Rules {
         delete_retention_ms: 1000,
-        keeps_expired: false,
+        keeps_expired_from: Offset(i64::MAX),
         segment_bytes: 400,
         map_bytes_max: 1 << 16,
         unpacked_bytes_max: 1 << 20,

@@ -26,7 +26,7 @@ pub struct RemoteProposal {
     pub partition: (TopicId, PartitionIndex),
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// `None` gives up the remote log, because the topic is to stay out of the store and all its records are local.
+    /// `None` gives up the remote log, because the topic's settings no longer fit it and all its records are local.
     pub update: Option<RemoteUpdate>,
 }
 
@@ -71,7 +71,8 @@ pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Resu
                 draft.add(RemoteLogRecord { topic_id, partition, update: Some(update) });
             }
             // The leader may have removed local records since it asked.
-            None if draft.topic_rules(&topic.name).is_tiered => {}
+            None if known.is_some_and(|it| !it.is_compacted)
+                && draft.topic_rules(&topic.name).is_tiered => {}
             None => remove_log(key, leader_epoch, draft),
         }
     }

@@ -22,7 +22,7 @@ use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
 };
 use storage::dir::DirectoryId;
-use storage::remote::{RemoteUpdate, Span, SpanId};
+use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
 use uuid::Uuid;
 
 /// An error in decoding metadata records.
@@ -251,7 +251,8 @@ named_numbers!(NodeId PartitionIndex LeaderEpoch Offset ProducerId TimestampMs);
 structs! {
     SpanId { epoch, number }
     Span { id, first, end }
-    RemoteUpdate { start, span }
+    Generation { number, bytes }
+    RemoteUpdate { start, span, generation }
 }
 
 impl Field for bool {

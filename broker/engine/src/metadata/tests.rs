@@ -148,11 +148,13 @@ fn the_encoding_of_trash_records_is_stable() {
 #[test]
 fn the_encoding_of_remote_records_is_stable() {
     use protocol::ids::{Offset, TimestampMs};
-    use storage::remote::{RemoteUpdate, Span, SpanId};
+    use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
 
     let span_id = SpanId { epoch: LeaderEpoch(4), number: 5 };
     let span = Span { id: span_id, first: Offset(6), end: Offset(7) };
-    let update = Some(RemoteUpdate { start: Offset(3), span: Some((span, LeaderEpoch(8))) });
+    let generation = Some(Generation { number: 9, bytes: 10 });
+    let update =
+        Some(RemoteUpdate { start: Offset(3), span: Some((span, LeaderEpoch(8))), generation });
     let (topic_id, partition) = (id(1), PartitionIndex(2));
     let records: [Record; 3] = [
         RemoteLogRecord { topic_id, partition, update }.into(),
@@ -162,7 +164,7 @@ fn the_encoding_of_remote_records_is_stable() {
     let id1 = "00000000000000000000000000000001";
     let span = "00000004 0000000000000005 0000000000000006 0000000000000007 00000008";
     let golden = [
-        format!("401a00 {id1} 00000002 01 0000000000000003 01 {span}"),
+        format!("4d1a00 {id1} 00000002 01 0000000000000003 01 {span} 01 00000009 000000000000000a"),
         format!("171a00 {id1} 00000002 00"),
         format!("221b00 {id1} 0000000000000002 0000000000000003"),
     ];

@@ -8,7 +8,7 @@
 //! survives any crash or election: no replica with a lower start can join the ISR.
 //!
 //! The start of an [uploaded](super::tier) log is in the metadata. Its leader first proposes the new one, and deletes nothing before it
-//! is committed.
+//! is committed. A compacted log is the exception: the metadata only follows its local start.
 
 #![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
 

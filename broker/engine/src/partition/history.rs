@@ -115,7 +115,9 @@ mod tests {
     fn tiered() -> Partition<Woken> {
         let mut partition = led(50);
         let spans = [Span { id: SPAN, first: Offset(0), end: Offset(40) }].into();
-        partition.take_over_remote(Some(&RemoteLog { start: Offset(5), last_epoch: EPOCH, spans }));
+        let remote =
+            RemoteLog { start: Offset(5), last_epoch: EPOCH, spans, ..RemoteLog::default() };
+        partition.take_over_remote(Some(&remote));
         partition.advance_local_start(Offset(25));
         partition
     }

@@ -359,7 +359,7 @@ mod tests {
         }
         let id = SpanId { epoch: LeaderEpoch(4), number: 1 };
         let spans = [Span { id, first: Offset::ZERO, end: Offset(end) }].into();
-        let remote = RemoteLog { start: Offset::ZERO, last_epoch: LeaderEpoch(2), spans };
+        let remote = RemoteLog { last_epoch: LeaderEpoch(2), spans, ..RemoteLog::default() };
         partition.take_over_remote(Some(&remote));
         partition
     }

@@ -7,7 +7,9 @@
 //! ```
 //!
 //! The leader only *proposes* a new log start or new runs. They count once the metadata has them, and only then are local records
-//! deleted. Nothing here outlasts a leadership.
+//! deleted. Nothing here outlasts a leadership. A [compacted] log differs in a few rules.
+
+mod compacted;
 
 use std::collections::VecDeque;
 
@@ -35,8 +37,10 @@ pub struct Tier {
     uploaded: Vec<Run>,
     /// The end of the run that is being written. A repeated attempt must not write a second one that overlaps it.
     next_end: Option<Offset>,
-    /// The offset up to which local retention or a full disk waits for uploads.
+    /// The offset up to which local retention, a full disk or the cleaner waits for uploads.
     pub(super) awaited: Offset,
+    /// Set from the beginning of a full copy until it counts: the offset that it must reach.
+    copy_end: Option<Offset>,
 }
 
 /// The records that the next run may have.
@@ -50,8 +54,10 @@ pub struct Upload {
     pub up_to: Offset,
     /// True if an earlier attempt has ended at `up_to`, so that this one must too.
     pub is_repeated: bool,
-    /// True if local records cannot be deleted before this upload.
+    /// True if local records cannot be deleted before this upload, or it is part of a full copy.
     pub is_awaited: bool,
+    /// True if the log is compacted, so that any of these offsets may lack a batch.
+    pub is_compacted: bool,
     truncations: u64,
 }
 
@@ -67,6 +73,7 @@ impl Tier {
             uploaded: Vec::new(),
             next_end: None,
             awaited: Offset::ZERO,
+            copy_end: None,
         }
     }
 
@@ -75,9 +82,18 @@ impl Tier {
         &self.log
     }
 
-    /// Returns the known runs that count, in ascending order. If they are [listed](Self::is_listed), a gap is a missing run.
+    /// Returns the known runs that count, in ascending order. If they are [listed](Self::is_listed), a gap is a missing run. Those
+    /// of a compacted log are never known.
     pub fn runs(&self) -> &VecDeque<Run> {
         &self.runs
+    }
+
+    /// Returns the size of the runs that count, if it is known.
+    pub fn stored_bytes(&self) -> Option<u64> {
+        match self.log.is_compacted && !self.log.spans.is_empty() {
+            true => Some(self.log.generation.bytes),
+            false => self.is_listed.then(|| self.runs.iter().map(|run| run.bytes).sum()),
+        }
     }
 
     /// Returns whether the runs of earlier leaders are known.
@@ -100,12 +116,12 @@ impl Tier {
     /// below it.
     pub fn reach(&self) -> Offset {
         let begun = self.next_end.or(self.span.map(|span| span.end)).unwrap_or_default();
-        self.log.end().max(begun).max(self.wanted_start)
+        self.log.end().max(begun).max(self.wanted_start).max(self.copy_end.unwrap_or_default())
     }
 
     /// Returns the log start offset. A log without runs starts at its local start.
     pub(super) fn start(&self, local_start: Offset) -> Offset {
-        if self.log.spans.is_empty() { local_start } else { self.log.start.min(local_start) }
+        if self.log.may_have_history() { self.log.start.min(local_start) } else { local_start }
     }
 
     /// Returns the end of the known runs that cover the log from `from` on without a gap.
@@ -141,7 +157,8 @@ impl Tier {
 
     fn position(&self, local_start: Offset) -> Offset {
         let uploaded = self.span.map(|span| span.end).unwrap_or_default();
-        uploaded.max(self.log.end()).max(self.wanted_start).max(local_start)
+        let counted = if self.copy_end.is_some() { Offset::ZERO } else { self.log.end() };
+        uploaded.max(counted).max(self.wanted_start).max(local_start)
     }
 
     fn follow(&mut self, log: &RemoteLog) {
@@ -176,8 +193,13 @@ impl<W: Waiter> Partition<W> {
         self.tier.as_deref()
     }
 
-    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end.
+    /// Returns whether this log must give way to the remote one before it leads. A compacted log never does: it is copied again.
     pub fn conflicts_with(&self, remote: &RemoteLog) -> bool {
+        !remote.is_compacted && self.diverges_from(remote)
+    }
+
+    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end.
+    fn diverges_from(&self, remote: &RemoteLog) -> bool {
         let end = remote.end();
         let overlaps = !remote.spans.is_empty() && self.log.start_offset() < end;
         let last = overlaps.then(|| self.log.epochs().epoch_at(Offset(end.get() - 1))).flatten();
@@ -195,22 +217,32 @@ impl<W: Waiter> Partition<W> {
         }
         // A deletion that this broker has allowed in its last epoch still stands.
         let wanted = self.tier.take().map(|tier| tier.wanted_start).unwrap_or_default();
-        self.tier = remote.map(|log| Box::new(Tier::new(epoch, log.clone())));
-        match &mut self.tier {
+        let tier = remote.map(|log| match log.is_compacted && !self.continues(log) {
+            true => Tier::replacing(epoch, log, self.log.end_offset()),
+            false => Tier::new(epoch, log.clone()),
+        });
+        self.tier = tier.map(Box::new);
+        match self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) {
             Some(tier) => tier.wanted_start = tier.wanted_start.max(wanted),
             None => self.advance_local_start(wanted),
         }
-        self.advance_local_start(remote.map(|log| log.start).unwrap_or_default());
+        self.advance_local_start(self.tier().map(|tier| tier.log.start).unwrap_or_default());
     }
 
     /// Notes the remote log in an image that shows this leader epoch. Returns whether it has changed.
     pub fn follow_remote(&mut self, epoch: LeaderEpoch, remote: &RemoteLog) -> bool {
         let is_news = |tier: &&mut Tier| {
             let known = &tier.log;
-            *known != *remote && known.start <= remote.start && known.end() <= remote.end()
+            let has_grown =
+                *known != *remote && known.start <= remote.start && known.end() <= remote.end();
+            let order = remote.generation.number.cmp(&known.generation.number);
+            order.is_gt() || (order.is_eq() && has_grown)
         };
         let Some(tier) = self.tier_in(epoch).filter(is_news) else { return false };
-        tier.follow(remote);
+        match remote.is_compacted {
+            true => tier.follow_compacted(remote),
+            false => tier.follow(remote),
+        }
         self.advance_local_start(remote.start);
         self.settle();
         true
@@ -218,7 +250,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Notes a listing of the partition's runs. It was requested when the remote log ended at `as_of`.
     pub fn note_listing(&mut self, epoch: LeaderEpoch, as_of: Offset, mut listed: Vec<Run>) {
-        let Some(tier) = self.tier_in(epoch) else { return };
+        let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) else { return };
         listed.retain(|run| run.end <= as_of && tier.log.contains(run));
         listed.extend(tier.runs.iter().filter(|run| run.end > as_of));
         listed.sort_by_key(|run| run.first);
@@ -249,6 +281,7 @@ impl<W: Waiter> Partition<W> {
             up_to,
             is_repeated: next_end.is_some(),
             is_awaited: tier.is_some_and(|tier| tier.awaited > from),
+            is_compacted: tier.is_some_and(|tier| tier.log.is_compacted),
             truncations: self.log.truncations(),
         })
     }
@@ -257,7 +290,7 @@ impl<W: Waiter> Partition<W> {
     /// outdated. `random` is used if the run begins a new span.
     pub fn begin_upload(&mut self, upload: &Upload, end: Offset, random: u64) -> Option<SpanId> {
         let now = self.next_upload()?;
-        let place = |it: &Upload| (it.epoch, it.from, it.truncations);
+        let place = |it: &Upload| (it.epoch, it.from, it.truncations, it.is_compacted);
         let fits =
             if now.is_repeated { end == now.up_to } else { now.from < end && end <= now.up_to };
         if place(&now) != place(upload) || !fits {
@@ -268,7 +301,10 @@ impl<W: Waiter> Partition<W> {
             tier.abandon_span();
         }
         tier.next_end = Some(end);
-        let id = SpanId { epoch: now.epoch, number: random };
+        let id = match now.is_compacted {
+            true => SpanId::in_generation(now.epoch, tier.uploaded_generation().number, random),
+            false => SpanId { epoch: now.epoch, number: random },
+        };
         Some(tier.span.get_or_insert(Span { id, first: now.from, end: now.from }).id)
     }
 
@@ -285,10 +321,17 @@ impl<W: Waiter> Partition<W> {
     /// Returns the change that the metadata lacks. The leader proposes it until it [sees](Self::follow_remote) it there.
     pub fn remote_update(&self) -> Option<RemoteUpdate> {
         let (tier, log_start) = (self.tier()?, self.offsets().start);
+        if tier.log.is_compacted {
+            return tier.compacted_update(log_start);
+        }
         let start = tier.wanted_start.max(log_start);
         let last = tier.uploaded.last().filter(|run| run.end > start);
         let span = tier.span.zip(last.map(|run| run.last_epoch));
-        (span.is_some() || start > log_start).then_some(RemoteUpdate { start, span })
+        (span.is_some() || start > log_start).then_some(RemoteUpdate {
+            start,
+            span,
+            generation: None,
+        })
     }
 
     /// Returns the runs before the local start, and then the segments, oldest first. It blocks like
@@ -315,9 +358,11 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns the tier if the metadata has a remote log, or may get one. The log start then moves only through the metadata. Before
-    /// that, the store may never have answered, so that the controller would refuse a proposal.
+    /// that, the store may never have answered, so that the controller would refuse a proposal. A compacted log needs none.
     pub(super) fn used_tier(&mut self) -> Option<&mut Tier> {
-        self.tier.as_deref_mut().filter(|tier| tier.reach() > Offset::ZERO)
+        self.tier
+            .as_deref_mut()
+            .filter(|tier| !tier.log.is_compacted && tier.reach() > Offset::ZERO)
     }
 
     /// Returns the tier, which it creates if needed, if this broker leads.

@@ -1,5 +1,6 @@
 //! Tiered storage, with a folder as the store (docs/guides/tiered-storage.md).
 
+mod compacted;
 mod deletion;
 mod faults;
 mod features;

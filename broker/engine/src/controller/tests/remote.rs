@@ -1,7 +1,7 @@
 //! Tests of remote logs and backups.
 
 use protocol::ids::{LeaderEpoch, Offset, TopicName};
-use storage::remote::{RemoteUpdate, Span, SpanId};
+use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
 
 use super::*;
 use crate::metadata::{
@@ -50,7 +50,7 @@ fn proposal(harness: &Harness, start: i64, (first, end): (i64, i64)) -> RemotePr
     let leader_epoch = epoch(harness);
     let id = SpanId { epoch: leader_epoch, number: first as u64 };
     let span = Some((Span { id, first: Offset(first), end: Offset(end) }, leader_epoch));
-    let update = Some(RemoteUpdate { start: Offset(start), span });
+    let update = Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(start)) });
     RemoteProposal { partition: KEY, leader_epoch, update }
 }
 
@@ -90,6 +90,19 @@ fn repeated_late_and_deposed_proposals_write_no_record() {
     assert_eq!(extent(&harness), Some((5, 30)));
     propose(&mut harness, 30, (20, 30));
     assert_eq!(extent(&harness), Some((30, 30)));
+}
+
+#[test]
+fn a_topic_that_has_become_tiered_gives_up_its_compacted_copy() {
+    let mut harness = with_topic();
+    let plain = proposal(&harness, 0, (0, 10));
+    let generation = Some(Generation { number: 1, bytes: 100 });
+    let update = plain.update.map(|update| RemoteUpdate { generation, ..update });
+    submit(&mut harness, RemoteProposal { update, ..plain });
+    assert_eq!(extent(&harness), Some((0, 10)));
+    configure(&mut harness, &[TIERING]).expect("enabled");
+    submit(&mut harness, RemoteProposal { update: None, ..plain });
+    assert_eq!(extent(&harness), None);
 }
 
 #[test]

@@ -132,7 +132,7 @@ impl Image {
         let (topic, index) = name.partition;
         let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));
         let is_open = partition.is_some_and(|it| it.leader_epoch <= name.run.span.epoch);
-        let is_ahead = self.remote.log(name.partition).is_none_or(|log| log.end() < name.run.end);
+        let is_ahead = self.remote.log(name.partition).is_none_or(|log| log.may_gain(&name.run));
         self.remote.contains(name) || (is_open && is_ahead)
     }
 }

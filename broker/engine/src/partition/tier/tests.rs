@@ -124,3 +124,85 @@ fn a_leader_that_has_missed_an_epoch_continues_the_remote_log() {
     let offsets = partition.offsets();
     assert_eq!([offsets.start, offsets.local_start, offsets.end], [0, 10, 10].map(Offset));
 }
+
+/// Returns the leader of a compacted log whose first copy counts.
+fn copied(records: i64) -> (Partition<Woken>, Run, RemoteLog) {
+    let mut partition = synced(records);
+    partition.plan_full_copy();
+    let run = upload(&mut partition, records);
+    let remote = commit(&mut partition);
+    (partition, run, remote)
+}
+
+#[test]
+fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
+    let mut partition = synced(10);
+    partition.plan_full_copy();
+    upload(&mut partition, 4);
+    assert!(partition.next_upload().is_some_and(|next| next.is_awaited && next.is_compacted));
+    assert_eq!((partition.remote_update(), partition.backed_up_to(None)), (None, Offset(0)));
+    upload(&mut partition, 10);
+    let remote = commit(&mut partition);
+    assert_eq!((remote.is_compacted, remote.generation.bytes), (true, 10 * BATCH_BYTES));
+    assert_eq!(
+        (partition.remote_update(), partition.backed_up_to(Some(&remote))),
+        (None, Offset(10))
+    );
+}
+
+#[test]
+fn a_compacted_log_has_no_history() {
+    let (mut partition, run, remote) = copied(10);
+    partition.note_listing(run.span.epoch, remote.end(), vec![run]);
+    assert_eq!(offload(&mut partition, 4), 0);
+    trim(&mut partition, 6).expect("allowed");
+    assert_eq!(partition.offsets().start, Offset(6));
+    assert_eq!(commit(&mut partition).start, Offset(6));
+}
+
+#[test]
+fn a_new_leader_continues_the_runs_of_a_compacted_log() {
+    let (_, _, old) = copied(6);
+    let mut partition = synced(10);
+    lead(&mut partition, 2, &old);
+    partition.plan_full_copy();
+    assert_eq!(upload(&mut partition, 8).first, Offset(6));
+    let remote = commit(&mut partition);
+    assert_eq!((remote.spans.len(), remote.generation.bytes), (2, 8 * BATCH_BYTES));
+}
+
+#[test]
+fn bloated_runs_are_replaced_and_become_garbage() {
+    let (mut partition, replaced, mut old) = copied(10);
+    old.generation.bytes = 1 << 20;
+    assert!(partition.follow_remote(replaced.span.epoch, &old));
+    partition.plan_full_copy();
+    assert_eq!(partition.backed_up_to(Some(&old)), Offset(0));
+    let run = upload(&mut partition, 4);
+    assert_eq!(partition.backed_up_to(Some(&old)), Offset(4));
+    assert!(old.may_gain(&run), "the sweep spares the copy");
+
+    upload(&mut partition, 10);
+    let remote = commit(&mut partition);
+    assert!(remote.contains(&run) && !remote.contains(&replaced) && !remote.may_gain(&replaced));
+    partition.plan_full_copy();
+    assert_eq!(partition.next_upload(), None);
+}
+
+#[test]
+fn a_leader_that_lacks_uploaded_records_keeps_its_compacted_log() {
+    let (mut other, ..) = copied(10);
+    trim(&mut other, 6).expect("allowed");
+    let mut remote = commit(&mut other);
+    let mut partition = synced(4);
+    assert_eq!(partition.backed_up_to(Some(&remote)), Offset(0));
+    lead(&mut partition, 3, &remote);
+    assert!(!partition.follow_remote(LeaderEpoch(3), &remote));
+    assert_eq!([partition.offsets().start, partition.offsets().end], [0, 4].map(Offset));
+
+    assert!(remote.may_gain(&upload(&mut partition, 4)));
+    remote.apply(&remote.admit(partition.remote_update().expect("the copy is complete")));
+    assert_eq!([remote.start, remote.end()], [0, 4].map(Offset));
+    assert!(partition.follow_remote(LeaderEpoch(3), &remote));
+    assert_eq!(partition.remote_update(), None);
+}

@@ -41,18 +41,6 @@ pub(in crate::logs) struct Proposals {
 }
 
 impl Proposals {
-    /// Adds a locked partition to the next round, if it has something to propose.
-    pub(in crate::logs) fn note(
-        &self,
-        hosted: &HostedPartition,
-        partition: &Partition,
-        config: &TopicConfig,
-    ) {
-        if proposal(hosted.key(), partition, config).is_some() {
-            self.want(hosted.key());
-        }
-    }
-
     /// Adds a partition to the next round.
     pub(in crate::logs) fn want(&self, key: Key) {
         self.waiting.lock().insert(key);
@@ -77,17 +65,6 @@ pub(in crate::logs) fn current_epoch(
 ) -> Option<LeaderEpoch> {
     let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
     Some(partition.leader().ok()?.epoch()).filter(|epoch| *epoch == known.leader_epoch)
-}
-
-/// Returns the change that a leader wants in the metadata.
-fn proposal(key: Key, partition: &Partition, config: &TopicConfig) -> Option<RemoteProposal> {
-    partition.tier()?;
-    let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
-    let stays_out = !config.remote_backup_enable || config.cleanup_policy.compact;
-    let gives_up =
-        stays_out && !config.remote_storage_enable && offsets.start == offsets.local_start;
-    let update = if gives_up { None } else { Some(partition.remote_update()?) };
-    Some(RemoteProposal { partition: key, leader_epoch, update })
 }
 
 /// Runs until it is aborted.
@@ -130,6 +107,38 @@ impl Partitions {
         }
     }
 
+    /// Adds a locked partition to the next round, if it has something to propose.
+    pub(in crate::logs) fn note_proposal(
+        &self,
+        hosted: &HostedPartition,
+        partition: &Partition,
+        config: &TopicConfig,
+    ) {
+        if self.proposal(hosted, partition, config).is_some() {
+            self.proposals.want(hosted.key());
+        }
+    }
+
+    /// Returns the change that a leader wants in the metadata.
+    fn proposal(
+        &self,
+        hosted: &HostedPartition,
+        partition: &Partition,
+        config: &TopicConfig,
+    ) -> Option<RemoteProposal> {
+        let is_compacted = partition.tier()?.log().is_compacted;
+        let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
+        let gives_up = if is_compacted {
+            // Runs that nobody continues would keep tombstones in the log for ever.
+            !config.cleanup_policy.compact || !self.backs_up(hosted, config)
+        } else {
+            let is_unfit = !config.remote_backup_enable || config.cleanup_policy.compact;
+            is_unfit && !config.remote_storage_enable && offsets.start == offsets.local_start
+        };
+        let update = if gives_up { None } else { Some(partition.remote_update()?) };
+        Some(RemoteProposal { partition: hosted.key(), leader_epoch, update })
+    }
+
     /// Lets the waiting partitions follow the image, and returns their remaining proposals. Those partitions keep waiting. Blocks.
     fn collect_proposals(&self) -> Vec<RemoteProposal> {
         let waiting = std::mem::take(&mut *self.proposals.waiting.lock());
@@ -156,6 +165,6 @@ impl Partitions {
                 self.want_retention();
             }
         }
-        proposal(key, &partition, &config).inspect(|_| self.proposals.want(key))
+        self.proposal(&hosted, &partition, &config).inspect(|_| self.proposals.want(key))
     }
 }

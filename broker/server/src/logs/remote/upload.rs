@@ -91,13 +91,16 @@ pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &
 
 /// Returns whether the new records of a topic go to the store.
 pub(crate) fn is_uploaded(name: &TopicName, config: &TopicConfig) -> bool {
-    config.remote_backup_enable
-        && !config.remote_log_copy_disable
-        && !config.cleanup_policy.compact
-        && !name.is_internal()
+    config.remote_backup_enable && !config.remote_log_copy_disable && !name.is_internal()
 }
 
 impl Partitions {
+    /// Returns whether this broker uploads a partition when it leads and the store works.
+    pub(in crate::logs) fn backs_up(&self, hosted: &HostedPartition, config: &TopicConfig) -> bool {
+        self.remote.as_ref().is_some_and(|remote| remote.bucket.check_writable().is_ok())
+            && is_uploaded(&hosted.id.topic, config)
+    }
+
     /// Returns whether a leader can expect to offload its records soon. A start or a short failure of the store does not end that hope.
     pub(in crate::logs) fn expects_offloads(
         &self,
@@ -177,7 +180,7 @@ impl Uploader {
             visit.dismiss();
             return;
         }
-        partitions.proposals.note(hosted, &partition, config);
+        partitions.note_proposal(hosted, &partition, config);
         if listings::is_needed(&partition, config) {
             uploads.listings.want(hosted.key());
         }

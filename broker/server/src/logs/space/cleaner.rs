@@ -34,8 +34,7 @@ use tracing::{error, info, warn};
 
 use crate::logs::Partitions;
 use crate::logs::agenda::{Chore, Visit};
-use crate::logs::hosted::HostedPartition;
-use crate::logs::hosted::Key;
+use crate::logs::hosted::{HostedPartition, Key, Partition};
 use crate::scheduling::Unpacking;
 
 /// The longest time that a round sleeps before it checks again whether to stop.
@@ -107,6 +106,8 @@ struct Job {
     compaction: Compaction,
     /// As of the start of the round.
     cuts: Cuts,
+    /// Likewise.
+    keeps_expired_from: Offset,
     dirty_range: DirtyRange,
 }
 
@@ -188,8 +189,10 @@ impl Cleaner<'_> {
             }
             // A link compares the batches of both clusters, and cannot copy a gap back.
             let is_linked = image.links().topic(visit.hosted.topic_id).is_some();
-            // A tombstone must outlast the older values in the store. The leader gives that part up once it has all records.
-            if !is_linked && image.remote().log(visit.hosted.key()).is_none() {
+            // A tombstone must outlast the older values in a history. The leader gives those runs up once it has all records.
+            if !is_linked
+                && image.remote().log(visit.hosted.key()).is_none_or(|log| log.is_compacted)
+            {
                 jobs.extend(self.job(&visit));
             }
         }
@@ -208,14 +211,15 @@ impl Cleaner<'_> {
         {
             return None;
         }
-        let (compaction, cuts) = {
+        let (compaction, cuts, keeps_expired_from) = {
             let partition = hosted.lock_briefly().ok()?;
             let log = partition.log();
             if !partition.is_in_service() || hosted.oversized.applies_to(log) {
                 visit.end(None);
                 return None;
             }
-            (log.compaction(partition.compactable()), Cuts::of(log))
+            let kept = self.keeps_expired_from(hosted, &partition, config);
+            (log.compaction(partition.compactable()), Cuts::of(log), kept)
         };
         let policy = policy(config);
         let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
@@ -226,6 +230,7 @@ impl Cleaner<'_> {
                 config: Arc::clone(config),
                 compaction,
                 cuts,
+                keeps_expired_from,
                 dirty_range,
             }),
             Ok(dirty_range) => {
@@ -253,9 +258,6 @@ impl Cleaner<'_> {
         };
         let rules = self.rules(job);
         let swap_in = |swap: &Swap| {
-            if !rules.keeps_expired && self.is_under_replicated(&job.hosted) {
-                return ControlFlow::Break(());
-            }
             read.set(read.get() + swap.stats().bytes_before);
             left.set(left.get() + swap.stats().bytes_after);
             self.put_in_place(job, swap)
@@ -287,6 +289,11 @@ impl Cleaner<'_> {
         let Ok(mut partition) = hosted.lock() else { return ControlFlow::Break(()) };
         let was_cut = partition.log().truncations() != job.cuts.truncations;
         if was_cut || !partition.is_in_service() || self.partitions.compactions.is_stopping() {
+            return ControlFlow::Break(());
+        }
+        // A replica may have left the ISR since the round began, or a full copy may have begun.
+        let kept = self.keeps_expired_from(hosted, &partition, &job.config);
+        if kept < job.keeps_expired_from.min(swap.end()) {
             return ControlFlow::Break(());
         }
         match partition.log_mut().swap_in(swap) {
@@ -354,7 +361,9 @@ impl Cleaner<'_> {
 
     fn note(&self, hosted: &HostedPartition, point: Offset) -> Outcome {
         match hosted.lock() {
-            Ok(partition) if partition.is_in_service() => {
+            Ok(mut partition) if partition.is_in_service() => {
+                // The next round can then remove the tombstones that this one has seen.
+                partition.await_upload(point);
                 self.partitions.dirs[hosted.log_dir()].note_cleaner_point(&hosted.id, point);
             }
             _ => return Outcome::Postponed,
@@ -366,20 +375,33 @@ impl Cleaner<'_> {
         Outcome::Compacted
     }
 
-    /// A replica that missed a tombstone or an abort marker would bring the records back once it leads.
-    fn is_under_replicated(&self, hosted: &HostedPartition) -> bool {
+    /// Returns the offset from which a locked partition keeps its tombstones and markers. A replica that missed one would bring the
+    /// records back once it leads, and so would a restore.
+    fn keeps_expired_from(
+        &self,
+        hosted: &HostedPartition,
+        partition: &Partition,
+        config: &TopicConfig,
+    ) -> Offset {
         let image = self.partitions.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
-        known.is_none_or(|known| known.isr.len() < known.replicas.len())
+        if known.is_none_or(|known| known.isr.len() < known.replicas.len()) {
+            return Offset::ZERO;
+        }
+        let remote = image.remote().log(hosted.key());
+        let has_backup = remote.is_some()
+            || partition.tier().is_some()
+            || self.partitions.backs_up(hosted, config);
+        if has_backup { partition.backed_up_to(remote) } else { Offset(i64::MAX) }
     }
 
-    fn rules(&self, Job { hosted, config, .. }: &Job) -> Rules {
+    fn rules(&self, Job { config, keeps_expired_from, .. }: &Job) -> Rules {
         let log = &self.partitions.config().log;
         let memory_bytes = self.partitions.services.platform.memory_bytes;
         let budget = self.partitions.config().network.client_memory(memory_bytes);
         Rules {
             delete_retention_ms: config.delete_retention_ms,
-            keeps_expired: self.is_under_replicated(hosted),
+            keeps_expired_from: *keeps_expired_from,
             segment_bytes: config.segment_bytes as u64,
             map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
             unpacked_bytes_max: Unpacking::new(budget).held_len_max(),
@@ -454,7 +476,6 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::logs::hosted::Partition;
     use crate::logs::hosted::tests::host;
 
     /// A partition whose log, in this directory, has a few full segments.
@@ -522,7 +543,7 @@ mod tests {
         std::fs::File::create(folder.join("00000000000000000000.log")).expect("a new log");
         let rules = Rules {
             delete_retention_ms: 0,
-            keeps_expired: false,
+            keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 1000,
             map_bytes_max: 4096,
             unpacked_bytes_max: 1 << 20,

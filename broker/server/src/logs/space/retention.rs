@@ -117,7 +117,7 @@ impl Partitions {
             // A copy refuses both.
             _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
         }
-        self.proposals.note(hosted, partition, config);
+        self.note_proposal(hosted, partition, config);
         if partition.log().suspect_from().is_some() {
             // Its files are the evidence of the damage.
             return Ok(Some(NEXT_PASS));

@@ -46,7 +46,7 @@ impl FetchContext {
             return fetched;
         }
         let image = self.broker.image();
-        let remote = image.remote().log(hosted.key()).filter(|log| !log.spans.is_empty());
+        let remote = image.remote().log(hosted.key()).filter(|log| log.may_have_history());
         // This broker's image may not show the first upload yet.
         let is_tiered =
             topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);

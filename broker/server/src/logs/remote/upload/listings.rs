@@ -41,7 +41,7 @@ impl Listings {
 pub(super) fn is_needed(partition: &Partition, config: &TopicConfig) -> bool {
     let offsets = partition.offsets();
     let needs_runs = config.remote_storage_enable || offsets.start < offsets.local_start;
-    needs_runs && partition.tier().is_some_and(|tier| !tier.is_listed())
+    needs_runs && partition.tier().is_some_and(|tier| !tier.is_listed() && !tier.log().is_compacted)
 }
 
 impl Partitions {

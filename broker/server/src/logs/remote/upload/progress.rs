@@ -134,7 +134,11 @@ impl Partitions {
     }
 
     fn judge_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> io::Result<Verdict> {
-        let partition = hosted.lock_briefly().map_err(|code| io::Error::other(code.to_string()))?;
+        let mut partition =
+            hosted.lock_briefly().map_err(|code| io::Error::other(code.to_string()))?;
+        if config.cleanup_policy.compact && self.backs_up(hosted, config) {
+            partition.unnoticed().plan_full_copy();
+        }
         let Some(upload) =
             partition.next_upload().filter(|_| is_uploaded(&hosted.id.topic, config))
         else {
@@ -151,7 +155,8 @@ impl Partitions {
         drop(partition);
 
         let position = match notes.position {
-            Some((place, position)) if place == (epoch, from) => position,
+            // Compaction moves batches.
+            Some((place, position)) if place == (epoch, from) && !upload.is_compacted => position,
             // The read meets the same damage, and reports it.
             _ => first.position().unwrap_or(0),
         };

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use config::TopicConfig;
 use protocol::extension::PartitionUploads;
 
-use super::is_uploaded;
 use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 
@@ -17,8 +16,9 @@ impl Partitions {
         named: &BTreeSet<String>,
         may_describe: impl Fn(&str) -> bool,
     ) -> Vec<PartitionUploads> {
-        let Some(remote) = &self.remote else { return Vec::new() };
-        let is_writable = remote.bucket.check_writable().is_ok();
+        if self.remote.is_none() {
+            return Vec::new();
+        }
         let topics = self.registry.topics();
         let wanted = match named.is_empty() {
             true => Vec::from_iter(topics.all()),
@@ -28,7 +28,7 @@ impl Partitions {
         for topic in wanted {
             if !topic.name.is_internal() && may_describe(topic.name.as_str()) {
                 let (config, hosted) = (topic.config(), topic.partitions.iter().flatten());
-                described.extend(hosted.filter_map(|it| self.uploads_of(it, &config, is_writable)));
+                described.extend(hosted.filter_map(|it| self.uploads_of(it, &config)));
             }
         }
         described
@@ -38,17 +38,14 @@ impl Partitions {
         &self,
         hosted: &HostedPartition,
         config: &TopicConfig,
-        is_writable: bool,
     ) -> Option<PartitionUploads> {
         let partition = self.observe(hosted).filter(|it| it.leader().is_ok())?;
-        let is_backed_up = is_writable && is_uploaded(&hosted.id.topic, config);
+        let is_backed_up = self.backs_up(hosted, config);
         let (local_bytes, lag_bytes) = (partition.log().size_bytes(), hosted.upload_lag_bytes());
         let tier = partition.tier().filter(|tier| !tier.log().spans.is_empty());
         let remote_bytes = match tier {
             None => Some(0),
-            Some(tier) if tier.is_listed() => {
-                Some(tier.runs().iter().map(|run| run.bytes).sum::<u64>())
-            }
+            Some(tier) if tier.is_listed() || tier.log().is_compacted => tier.stored_bytes(),
             // A leader never lists the runs of a log that is all local. They have about the records that do not wait.
             Some(_) if is_backed_up && !partition.has_history() => {
                 Some(local_bytes.saturating_sub(lag_bytes))

@@ -38,12 +38,8 @@ struct Records {
     /// The batches in those pieces.
     batches: Vec<RecordBatch>,
     bytes: u64,
-}
-
-impl Records {
-    fn end(&self) -> Option<Offset> {
-        self.batches.last().map(|batch| batch.header().next_offset())
-    }
+    /// The end of the last batch, or of a gap that follows it.
+    end: Option<Offset>,
 }
 
 /// Runs until it is aborted.
@@ -122,6 +118,12 @@ async fn read(
         let Some(plan) = plan(hosted, from, limits) else { break };
         let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
         let held = Arc::clone(hosted);
+        if upload.is_compacted && loaded.is_empty() {
+            if partitions.blocking(move |_| is_gap(&held, from, limits)).await.unwrap_or(false) {
+                records.end = Some(upload.up_to);
+            }
+            break;
+        }
         let checked = partitions.blocking(move |it| {
             // The segment's map may change.
             let piece = Bytes::copy_from_slice(&loaded);
@@ -131,7 +133,8 @@ async fn read(
         records.bytes += piece.len() as u64;
         records.pieces.push(piece);
         records.batches.extend(batches);
-        let Some(end) = records.end().filter(|end| *end > from) else { break };
+        records.end = records.batches.last().map(|batch| batch.header().next_offset());
+        let Some(end) = records.end.filter(|end| *end > from) else { break };
         from = end;
     }
     records
@@ -140,6 +143,11 @@ async fn read(
 fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Box<ReadPlan>> {
     let partition = hosted.lock_briefly().ok()?;
     partition.log().read(from, limits).ok().map(Box::new)
+}
+
+/// Returns whether these offsets have no batch. A cold read is also empty if its segment has just been replaced. Blocks.
+fn is_gap(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> bool {
+    plan(hosted, from, limits).is_some_and(|plan| plan.load().is_ok_and(|pieces| pieces.is_empty()))
 }
 
 /// Checks a copy of the batches from an offset on: the upload may become the only one. Damage alerts the scrubber.
@@ -193,7 +201,7 @@ fn begin(
     upload: &Upload,
     records: &Records,
 ) -> Option<(Run, AbortedSearch)> {
-    let (first, end, services) = (upload.from, records.end()?, &partitions.services);
+    let (first, end, services) = (upload.from, records.end?, &partitions.services);
     let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
     let youngest = largest.filter(|time| time.get() >= 0).unwrap_or_else(|| services.peers.date());
     let mut partition = hosted.lock_briefly().ok()?;

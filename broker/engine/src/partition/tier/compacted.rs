@@ -1,0 +1,91 @@
+//! The uploads of a compacted log. Its runs serve only the backup, so it has no history, and its leader never lists them.
+//!
+//! The runs are like a consumer that is behind: they have old values, and so the cleaner must keep the tombstones and markers that they
+//! still lack. A *full copy* reads the log from its start, in a new [generation](Generation). It comes first, and again when most of the
+//! runs' records are obsolete, or when a new leader's log does not continue them. One update then replaces all spans.
+
+use protocol::ids::{LeaderEpoch, Offset};
+use storage::remote::{Generation, RemoteLog, RemoteUpdate, Run};
+
+use super::Tier;
+use crate::partition::{Partition, Waiter};
+
+/// The size below which runs are not worth replacing.
+const REPLACED_BYTES_MIN: u64 = 64 << 10;
+
+impl Tier {
+    /// Returns the state of a leader that has no use for these runs. It skips a generation, so that they do not look like news.
+    pub(super) fn replacing(epoch: LeaderEpoch, old: &RemoteLog, log_end: Offset) -> Self {
+        let generation = Generation { number: old.generation.number.saturating_add(1), bytes: 0 };
+        let log = RemoteLog { is_compacted: true, generation, ..RemoteLog::default() };
+        let mut tier = Self::new(epoch, log);
+        tier.begin_copy(log_end);
+        tier
+    }
+
+    /// Begins a full copy. It must reach the present end of the log: it may read a value whose tombstone precedes that end, and another
+    /// replica may have removed both.
+    fn begin_copy(&mut self, log_end: Offset) {
+        self.abandon_span();
+        (self.copy_end, self.awaited) = (Some(log_end), log_end);
+    }
+
+    /// Returns the generation that the log has once the uploaded runs count.
+    pub(super) fn uploaded_generation(&self) -> Generation {
+        let Generation { number, bytes } = self.log.generation;
+        let uploaded: u64 = self.uploaded.iter().map(|run| run.bytes).sum();
+        match self.copy_end {
+            Some(_) => Generation { number: number.saturating_add(1), bytes: uploaded },
+            None => Generation { number, bytes: bytes + uploaded },
+        }
+    }
+
+    pub(super) fn compacted_update(&self, start: Offset) -> Option<RemoteUpdate> {
+        let counts = |run: &&Run| run.end > start && self.copy_end.is_none_or(|end| run.end >= end);
+        let span = self.span.zip(self.uploaded.last().filter(counts).map(|run| run.last_epoch));
+        let generation = span.map(|_| self.uploaded_generation());
+        let has_moved = !self.log.spans.is_empty() && start > self.log.start;
+        (span.is_some() || has_moved).then_some(RemoteUpdate { start, span, generation })
+    }
+
+    pub(super) fn follow_compacted(&mut self, log: &RemoteLog) {
+        if log.generation.number > self.log.generation.number {
+            self.copy_end = None;
+        }
+        self.log = log.clone();
+        self.uploaded.retain(|run| run.end > log.start && !log.contains(run));
+    }
+}
+
+impl<W: Waiter> Partition<W> {
+    /// Begins a full copy if the leader of a compacted topic needs one. Must precede the reads for each upload.
+    pub fn plan_full_copy(&mut self) {
+        let (end, size) = (self.log.end_offset(), self.log.size_bytes());
+        if let Some(tier) = &mut self.tier {
+            let is_bloated = tier.log.generation.bytes >= REPLACED_BYTES_MIN.max(2 * size);
+            if is_bloated && tier.copy_end.is_none() {
+                tier.begin_copy(end);
+            }
+        } else if let Some(upload) = self.next_upload() {
+            self.tier = Some(Box::new(Tier::replacing(upload.epoch, &RemoteLog::default(), end)));
+        }
+    }
+
+    /// Returns the offset from which the backup still needs the tombstones and markers of this replica. `remote` is from the metadata.
+    pub fn backed_up_to(&self, remote: Option<&RemoteLog>) -> Offset {
+        let counted = remote.filter(|log| self.continues(log)).map_or(Offset::ZERO, RemoteLog::end);
+        self.tier().map_or(counted, |tier| counted.min(tier.position(self.log.start_offset())))
+    }
+
+    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then.
+    pub fn await_upload(&mut self, up_to: Offset) {
+        if let Some(tier) = self.tier.as_deref_mut().filter(|tier| tier.log.is_compacted) {
+            tier.awaited = tier.awaited.max(up_to);
+        }
+    }
+
+    /// Returns whether the remote log is a compacted copy of this one. Without a span, nothing shows that.
+    pub(super) fn continues(&self, remote: &RemoteLog) -> bool {
+        remote.is_compacted && !remote.spans.is_empty() && !self.diverges_from(remote)
+    }
+}
