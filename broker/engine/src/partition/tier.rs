@@ -199,7 +199,7 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end.
-    fn diverges_from(&self, remote: &RemoteLog) -> bool {
+    pub fn diverges_from(&self, remote: &RemoteLog) -> bool {
         let end = remote.end();
         let overlaps = !remote.spans.is_empty() && self.log.start_offset() < end;
         let last = overlaps.then(|| self.log.epochs().epoch_at(Offset(end.get() - 1))).flatten();

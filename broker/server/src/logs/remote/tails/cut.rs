@@ -56,7 +56,7 @@ impl Partitions {
         // The image is read under the lock, so that it has the runs of all offloaded records.
         let (image, key, offsets) = (self.image(), hosted.key(), partition.offsets());
         let leader_epoch = current_epoch(&image, hosted, &partition)?;
-        let remote = image.remote().log(key).filter(|it| !partition.conflicts_with(it));
+        let remote = image.remote().log(key).filter(|it| !partition.diverges_from(it));
         let mut remote = remote.cloned().unwrap_or_default();
         if remote.start < offsets.start {
             remote.apply(&remote.admit(RemoteUpdate::start_at(offsets.start)));
