@@ -166,12 +166,13 @@ impl Planner {
     /// Reads the previous backup of this cluster. A damaged one must not prevent its successor, so it counts as none.
     async fn previous(&self, listing: &Listing) -> Result<Option<Backup>, ApiError> {
         let image = self.broker.image();
-        let mut restorable = listing.restorable(image.remote());
         let last = self.written.as_ref().map(|last| &last.name);
         // A claimed backup may have other records at the same offsets.
-        let name = last
-            .filter(|name| listing.ends_with(name))
-            .or_else(|| restorable.find(|name| image.cluster_id() == Some(&name.cluster_id)));
+        let name = last.filter(|name| listing.ends_with(name)).or_else(|| {
+            listing
+                .restorable(image.remote())
+                .find(|name| image.cluster_id() == Some(&name.cluster_id))
+        });
         let Some(name) = name else { return Ok(None) };
         match listing.read(&self.broker, &self.bucket, name).await {
             Err(error) if error.code == ErrorCode::CorruptMessage => Ok(None),
@@ -181,14 +182,16 @@ impl Planner {
 
     /// Checks that the store has the tails of this chain. All its later backups would name a missing one too, so a new chain begins.
     async fn check_tails(&mut self, round: &Round, backup: &Backup) -> Result<(), ApiError> {
-        let mut tails = backup.tails.iter().filter(|tail| tail.chain == round.chain).peekable();
-        if tails.peek().is_none() {
+        let tails = Vec::from_iter(backup.tails.iter().filter(|tail| tail.chain == round.chain));
+        if tails.is_empty() {
             return Ok(());
         }
         let listed =
             self.bucket.list(&TailName::prefix(round.chain)).await.map_err(store_failed)?;
         let listed = BTreeSet::from_iter(listed.iter().filter_map(|it| TailName::parse(&it.key)));
-        let Some(missing) = tails.find(|tail| !listed.contains(*tail)) else { return Ok(()) };
+        let Some(missing) = tails.into_iter().find(|tail| !listed.contains(*tail)) else {
+            return Ok(());
+        };
         self.chain = Chain::new(&self.broker);
         warn!(
             tail = %missing.key(), broker = %missing.node,

@@ -51,7 +51,7 @@ pub(super) async fn run(broker: Arc<Broker>, bucket: Arc<Bucket>) {
             watch.planner = Some(Planner::new(&watch.broker, &watch.bucket));
         }
         let pause = Box::pin(watch.step()).await;
-        let new_role = images.wait_for(move |image| image.brokers().is_planner(me) != is_planner);
+        let new_role = images.wait_for(|image| image.brokers().is_planner(me) != is_planner);
         if matches!(timeout(pause, new_role).await, Ok(Err(_))) {
             return;
         }
