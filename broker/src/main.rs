@@ -9,7 +9,7 @@ use broker::commands::{
     CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual,
     Probe, RecoverQuorum, Secure,
 };
-use broker::migration::{Adopt, Migrate, Release};
+use broker::migration::{Adopt, Migrate, Release, Restore};
 use broker::process::{DevOptions, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
@@ -90,6 +90,7 @@ enum ServerCommand {
     RecoverQuorum(RecoverQuorum),
     Adopt(Adopt),
     Release(Release),
+    Restore(Restore),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -106,6 +107,7 @@ impl ServerCommand {
             Self::RecoverQuorum(recover) => recover.run(),
             Self::Adopt(adopt) => adopt.run(),
             Self::Release(release) => release.run(),
+            Self::Restore(restore) => restore.run(),
             Self::Config(config) => config.run(),
         }
     }

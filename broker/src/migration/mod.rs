@@ -1,4 +1,4 @@
-//! Moving between Apache Kafka and Sapwood: planning, adopting Kafka's data, and giving it back.
+//! Moving a cluster: planning, adopting Apache Kafka's data, giving it back, and restoring a backup.
 
 mod adopt;
 mod groups;
@@ -7,8 +7,10 @@ pub mod kraft;
 mod migrate;
 mod queues;
 mod release;
+mod restore;
 mod segment;
 
 pub use adopt::Adopt;
 pub use migrate::Migrate;
 pub use release::Release;
+pub use restore::Restore;

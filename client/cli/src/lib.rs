@@ -46,6 +46,7 @@ pub use commands::Commands;
 pub use failure::{Exit, Failure};
 pub use leading_flags::move_leading_flags;
 pub use parse::{key_value, setting};
+pub use progress::Status;
 pub use signals::{Signals, may_ignore_hangup};
 
 /// Runs a command on its own runtime, with standard output and standard error.

@@ -44,18 +44,21 @@ impl Drop for Progress {
 
 /// The status of a long operation. On a terminal, each line replaces the previous one. Elsewhere, a line is printed now and then.
 #[derive(Debug)]
-pub(super) struct Status {
+pub struct Status {
     line: Option<Progress>,
     printed_at: Option<Instant>,
 }
 
-impl Status {
-    pub(super) fn new() -> Self {
+impl Default for Status {
+    fn default() -> Self {
         let line = shows_progress().then(|| Progress { bar: ProgressBar::new_spinner() });
         Self { line, printed_at: None }
     }
+}
 
-    pub(super) fn show(&mut self, text: String) {
+impl Status {
+    /// Shows the current status.
+    pub fn show(&mut self, text: String) {
         if let Some(line) = &self.line {
             line.bar.set_message(text);
         } else if self.printed_at.is_none_or(|at| at.elapsed() >= STATUS_INTERVAL) {

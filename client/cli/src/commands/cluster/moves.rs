@@ -309,7 +309,7 @@ impl MoveArgs {
 
 /// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it outlasts the restart of a broker.
 async fn wait(admin: &Admin) -> Result<(), Failure> {
-    let (mut estimator, mut status, mut failures) = (Estimator::default(), Status::new(), 0);
+    let (mut estimator, mut status, mut failures) = (Estimator::default(), Status::default(), 0);
     loop {
         match Moving::all(admin).await {
             Ok(moves) if moves.is_empty() => return Ok(()),

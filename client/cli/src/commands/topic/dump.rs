@@ -115,7 +115,7 @@ impl Dump {
         let mut writer =
             DumpWriter::new(out, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
                 .map_err(|error| self.unwritable(&error))?;
-        let (total, began, mut status) = (left(&consumer), Instant::now(), Status::new());
+        let (total, began, mut status) = (left(&consumer), Instant::now(), Status::default());
         let mut stall = Stall::after(self.brokers.timeout());
         while left(&consumer) > 0 {
             let mut records = consumer.poll(POLL).await?;

@@ -1,0 +1,229 @@
+//! The output of the command. The field names are those of the JSON document, and must not change.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+
+use cli::output::{self, OutputFormat, counted, fitted, shortened, size};
+use engine::metadata::Image;
+use engine::metadata::backup::{BackupKind, BackupName, Coverage};
+use engine::restore::{self, Destination};
+use protocol::ids::TimestampMs;
+use serde_json::{Value, json};
+use server::restore::{Outcome, Source};
+
+use super::choice::{Choice, Cluster, age, age_ms};
+use super::destination::broker_list;
+
+/// The age from which a backup looks too old for the default of `remote.backup.interval.ms`.
+const OLD_MS: i64 = 5 * 60_000;
+
+/// The width of the labels.
+const INDENT: usize = 12;
+
+/// The report that `sapwood server restore` prints.
+pub(super) struct Report<'a> {
+    /// True if the backup can be restored.
+    pub(super) ok: bool,
+    pub(super) choice: &'a Choice,
+    pub(super) to: &'a Destination,
+    /// `None` unless this was a real run.
+    pub(super) outcome: Option<&'a Outcome>,
+    /// The command to run on each node.
+    pub(super) command: String,
+    /// True if the command line has settings, which `command` lacks.
+    pub(super) has_overrides: bool,
+    pub(super) is_alone: bool,
+    pub(super) is_rehearsal: bool,
+    pub(super) now: TimestampMs,
+}
+
+/// The content of the backup, as far as an operator must know it.
+#[derive(Default)]
+struct Content {
+    topics: usize,
+    partitions: usize,
+    behind: Vec<String>,
+    without_backup: BTreeSet<String>,
+    notes: Vec<String>,
+}
+
+impl Report<'_> {
+    /// Prints the report as JSON, YAML or text.
+    pub(super) fn print(
+        &self,
+        format: OutputFormat,
+        out: &mut (dyn Write + Send),
+    ) -> io::Result<()> {
+        let source = self.choice.source.as_ref();
+        let mut content = source.map(|source| Content::of(source, self.to)).unwrap_or_default();
+        // The notes of a real run include those about the metadata.
+        if let Some(outcome) = self.outcome {
+            content.notes.clone_from(&outcome.notes);
+        }
+        match format {
+            OutputFormat::Json => output::json(out, &self.to_json(&content)),
+            OutputFormat::Yaml => output::yaml(out, &self.to_json(&content)),
+            _ if self.was_restored_before() => {
+                let id = &self.to.cluster_id;
+                writeln!(out, "This node already belongs to cluster {id}. Nothing was changed.")
+            }
+            _ => {
+                let is_wide = matches!(format, OutputFormat::Wide);
+                self.print_backup(is_wide, out)?;
+                self.print_content(&content, is_wide, out)?;
+                self.print_next_steps(out)
+            }
+        }
+    }
+
+    fn was_restored_before(&self) -> bool {
+        self.outcome.is_some_and(|outcome| outcome.was_restored_before)
+    }
+
+    fn to_json(&self, content: &Content) -> Value {
+        let Choice { name, clusters, skipped, .. } = self.choice;
+        let cluster = |Cluster { id, backups }: &Cluster| {
+            let keys = Vec::from_iter(backups.iter().map(BackupName::key));
+            json!({ "cluster_id": id, "age_ms": age_ms(&backups[0], self.now), "backups": keys })
+        };
+        json!({
+            "ok": self.ok,
+            "restored": self.outcome.is_some() && !self.was_restored_before(),
+            "was_restored_before": self.was_restored_before(),
+            "is_rehearsal": self.is_rehearsal,
+            "clusters": Vec::from_iter(clusters.iter().map(cluster)),
+            "backup": name.key(),
+            "from": name.cluster_id,
+            "age_ms": age_ms(name, self.now),
+            "is_consistent": name.kind == BackupKind::Consistent,
+            "skipped": skipped,
+            "topics": content.topics,
+            "partitions": content.partitions,
+            "behind": content.behind,
+            "without_backup": content.without_backup,
+            "missing": self.choice.missing(),
+            "notes": content.notes,
+            "cluster_id": self.to.cluster_id,
+            "brokers": broker_list(self.to),
+            "command": self.command,
+            "local_partitions": self.outcome.map(|outcome| outcome.partitions),
+            "local_bytes": self.outcome.map(|outcome| outcome.bytes),
+            "aborted_transactions": self.outcome.map(|outcome| outcome.aborted_transactions),
+        })
+    }
+
+    fn print_backup(&self, is_wide: bool, out: &mut (dyn Write + Send)) -> io::Result<()> {
+        let Choice { name, clusters, skipped, .. } = self.choice;
+        for Cluster { id, backups } in clusters {
+            let (count, last) = (counted(backups.len(), "backup"), age(&backups[0], self.now));
+            line(out, "found", &format!("cluster {id}: {count}, the last {last} ago"))?;
+            for backup in backups.iter().filter(|_| is_wide) {
+                writeln!(out, "{:INDENT$}{}  {} ago", "", backup.key(), age(backup, self.now))?;
+            }
+        }
+        skipped.iter().try_for_each(|why| line(out, "skipped", why))?;
+        // A key is copied, so it is never wrapped.
+        writeln!(out, "{:INDENT$}{}", "backup", name.key())?;
+        let mut text = age(name, self.now);
+        if age_ms(name, self.now) >= OLD_MS {
+            text += ". An idle cluster writes only one backup an hour; a busy one has records that this backup lacks";
+        }
+        line(out, "age", &text)?;
+        let own = clusters.iter().find(|cluster| cluster.id == name.cluster_id);
+        let newest = own.map(|cluster| &cluster.backups[0]).filter(|newest| *newest != name);
+        if let Some(newest) = newest.filter(|newest| newest.kind == BackupKind::Inconsistent) {
+            let age = age(newest, self.now);
+            line(out, "newer", &format!("--latest takes an inconsistent backup from {age} ago"))?;
+        }
+        if name.kind == BackupKind::Inconsistent {
+            let text = "it is inconsistent: it may have a part of a transaction, and a group may skip records";
+            line(out, "warning", text)?;
+        }
+        Ok(())
+    }
+
+    fn print_content(
+        &self,
+        content: &Content,
+        is_wide: bool,
+        out: &mut (dyn Write + Send),
+    ) -> io::Result<()> {
+        let brief = |all: Vec<String>| if is_wide { all } else { shortened(all) };
+        if self.choice.source.is_some() {
+            let (topics, partitions) =
+                (counted(content.topics, "topic"), counted(content.partitions, "partition"));
+            line(out, "content", &format!("{topics}, {partitions}"))?;
+        }
+        if !content.behind.is_empty() {
+            let names = brief(content.behind.clone()).join(", ");
+            line(out, "behind", &format!("these partitions lack their latest records: {names}"))?;
+        }
+        if !content.without_backup.is_empty() {
+            let names = Vec::from_iter(content.without_backup.iter().cloned()).join(", ");
+            let text = format!("these topics have only the records that were uploaded: {names}");
+            line(out, "no backup", &text)?;
+        }
+        for sentence in brief(self.choice.missing().to_vec()) {
+            line(out, "missing", &sentence)?;
+        }
+        content.notes.iter().try_for_each(|note| line(out, "note", note))?;
+        let (id, brokers) = (&self.to.cluster_id, broker_list(self.to));
+        line(out, "new cluster", &format!("{id}, brokers {brokers}"))?;
+        let Some(outcome) = self.outcome else { return Ok(()) };
+        let (replicas, bytes) = (counted(outcome.partitions, "replica"), size(outcome.bytes));
+        let aborted = counted(outcome.aborted_transactions, "open transaction");
+        line(out, "here", &format!("{replicas} ({bytes}), {aborted} aborted"))
+    }
+
+    fn print_next_steps(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
+        if !self.ok {
+            return writeln!(out, "Nothing was changed.");
+        }
+        if self.outcome.is_none() {
+            let place = if self.is_alone { "this node" } else { "each node, controllers included" };
+            let more = if self.has_overrides { ", with the node's settings added" } else { "" };
+            let text = format!("Nothing was changed. Run this command on {place}{more}:");
+            writeln!(out, "\n{}\n\n  {}", fitted(&text, 0), self.command)?;
+        }
+        let start = match (self.outcome.is_some(), self.is_alone) {
+            (true, true) => "This node is restored. Start it.",
+            (true, false) => "This node is restored. When all nodes are, start them.",
+            (false, true) => "Then start the node.",
+            (false, false) => "Then start the nodes.",
+        };
+        let then = if self.is_rehearsal {
+            "This is a rehearsal: keep remote.store.read.only=true, and delete the data afterwards."
+        } else {
+            "Once the old cluster is gone for good, run `sapwood cluster backups claim`. Until then, no records are deleted from the store."
+        };
+        writeln!(out, "\n{}\n{}", fitted(start, 0), fitted(then, 0))
+    }
+}
+
+impl Content {
+    fn of(source: &Source, to: &Destination) -> Self {
+        let image = Image::default().apply(&source.backup.records);
+        let notes = restore::image(&source.name, &source.backup, to).notes;
+        let (mut topics, mut content) = (BTreeSet::new(), Self { notes, ..Self::default() });
+        for log in &source.backup.logs {
+            let (id, index) = log.partition;
+            // The others are in the trash.
+            let Some(topic) = image.topics().by_id(id) else { continue };
+            topics.insert(id);
+            content.partitions += 1;
+            match log.coverage {
+                Coverage::Complete => {}
+                Coverage::Behind => content.behind.push(format!("{}-{index}", topic.name)),
+                Coverage::Excluded => {
+                    content.without_backup.insert(topic.name.to_string());
+                }
+            }
+        }
+        content.behind.sort();
+        Self { topics: topics.len(), ..content }
+    }
+}
+
+fn line(out: &mut (dyn Write + Send), label: &str, text: &str) -> io::Result<()> {
+    writeln!(out, "{}", fitted(&format!("{label:INDENT$}{text}"), INDENT))
+}
