@@ -87,6 +87,7 @@ const UNCHECKED: &[&str] = &[
     "debug tap",
     "log dump",
     "migrate",
+    "server restore",
     // These need Kafka's files, or a migration that is under way.
     "server adopt",
     "link join",

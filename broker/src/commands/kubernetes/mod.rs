@@ -7,6 +7,7 @@ mod api;
 mod cluster;
 mod guard;
 mod prepare;
+mod restore;
 mod scale;
 mod webhook;
 
@@ -25,6 +26,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub enum Kubernetes {
     /// Write the configuration of a pod's broker (init container)
     Prepare(prepare::Prepare),
+    /// Fill a pod's volume from a backup, until the restored cluster runs (init container)
+    Restore(Box<restore::RestoreVolume>),
     /// Refuse to stop a broker's pod while clients would notice (admission webhook)
     Guard(guard::Guard),
     /// Refuse changes that cannot work, and drain the brokers that an upgrade removes
@@ -42,6 +45,7 @@ impl Kubernetes {
             let command = async {
                 match self {
                     Self::Prepare(prepare) => prepare.run().await,
+                    Self::Restore(restore) => restore.run().await,
                     Self::Guard(guard) => guard.run().await,
                     Self::PreUpgrade(hook) => hook.run().await,
                     Self::PostUpgrade(hook) => hook.run().await,

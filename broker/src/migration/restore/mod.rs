@@ -15,7 +15,7 @@ use cli::output::{OutputArgs, counted, size};
 use cli::{Failure, Status};
 use client::untrusted::shell_word;
 use config::BrokerConfig;
-use engine::metadata::backup::BackupName;
+use engine::metadata::backup::{BackupKind, BackupName};
 use platform::{Platform, Store};
 use protocol::ids::TimestampMs;
 use server::lifecycle::metadata_dir;
@@ -108,6 +108,18 @@ impl Restore {
         let printed = report.print(self.output.format, out).and_then(|()| out.flush());
         // A closed pipe must not turn a refusal into a success.
         verdict.and(printed.map_err(Failure::from))
+    }
+
+    /// Returns the newest consistent backup that the *new* cluster has written, unless this node belongs to it. All partitions had a
+    /// leader then, so the cluster no longer waits for the restore of any node.
+    pub(crate) async fn superseding_backup(&self) -> Result<Option<BackupName>, Failure> {
+        let node = Node::open(&self.node)?;
+        let id = self.destination.resolve(&node)?.cluster_id;
+        if node.belongs_to(&id) {
+            return Ok(None);
+        }
+        let mut names = list(&*node.store).await?.into_iter();
+        Ok(names.rfind(|name| name.cluster_id == id && name.kind == BackupKind::Consistent))
     }
 
     /// Decides whether a real run may begin.

@@ -8,6 +8,7 @@ mod log;
 mod reading;
 mod reports;
 mod requests;
+mod restore_command;
 mod settings;
 
 use std::net::SocketAddr;

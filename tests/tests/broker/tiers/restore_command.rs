@@ -1,0 +1,136 @@
+//! The choices and the output of `sapwood server restore`, and of the chart's `sapwood kubernetes restore`.
+
+use std::fs;
+
+use engine::metadata::backup::{Backup, BackupKind, BackupName};
+use sapwood_tests::fixtures::laptop::Laptop;
+use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::process::wait;
+use serde_json::{Value, json};
+
+use super::LIMIT;
+
+/// A laptop whose `sapwood dev` has written one record and a backup of it, and has stopped.
+struct Scene {
+    laptop: Laptop,
+    folder: Folder,
+    /// The options that name the store.
+    store: String,
+}
+
+impl Scene {
+    fn new() -> Self {
+        let (laptop, folder) = (Laptop::with_free_ports(), Folder::create());
+        let store = format!(
+            "--override remote.store.url=file://{} --override remote.backup.interval.ms=200",
+            folder.root().display()
+        );
+        let scene = Self { laptop, folder, store };
+        let dev = scene.laptop.start(&format!("dev {}", scene.store));
+        scene.laptop.run("sapwood topic create logs -p 1; echo one | sapwood topic produce logs");
+        scene.await_backup(|_| true);
+        dev.stop();
+        scene
+    }
+
+    /// Waits for a consistent backup with the record.
+    fn await_backup(&self, is_wanted: impl Fn(&BackupName) -> bool) {
+        let has_record = |name: &BackupName| {
+            let bytes = fs::read(self.folder.root().join(name.key())).unwrap_or_default();
+            Backup::decode(&bytes).is_ok_and(|it| it.logs.iter().any(|log| log.end.get() == 1))
+        };
+        let find = || {
+            let mut names =
+                self.folder.keys().into_iter().filter_map(|key| BackupName::parse(&key));
+            names.find(|it| it.kind == BackupKind::Consistent && is_wanted(it) && has_record(it))
+        };
+        wait::until("a backup", LIMIT, find).expect("the broker takes backups");
+    }
+
+    /// Runs a command with the store, and returns its output, followed by its exit code.
+    fn run(&self, words: &str) -> String {
+        let (words, connection) = words.split_at(words.find(" -- ").unwrap_or(words.len()));
+        let command = format!("sapwood {words} {}{connection}", self.store);
+        self.laptop.run(&format!("{command} && echo exit 0 || echo exit $?"))
+    }
+
+    #[track_caller]
+    fn expect(&self, words: &str, code: u8, part: &str) {
+        let output = self.run(words);
+        assert!(output.contains(part) && output.ends_with(&format!("exit {code}\n")), "{output}");
+    }
+
+    fn json(&self, options: &str) -> Value {
+        let command = format!("sapwood -q server restore -o json {options} {}", self.store);
+        serde_json::from_str(&self.laptop.run(&command)).expect(options)
+    }
+}
+
+#[test]
+fn dev_comes_back_from_a_folder_and_a_second_restore_must_name_the_cluster() {
+    let scene = Scene::new();
+    let keys = scene.folder.keys();
+    let plan = scene.json("--dry-run");
+    assert_eq!((&plan["restored"], &plan["missing"]), (&json!(false), &json!([])));
+    assert_eq!(scene.folder.keys(), keys, "a dry run writes nothing");
+    scene.expect("server restore", 1, "cannot restore this node");
+
+    fs::remove_dir_all(scene.laptop.data()).expect("the data");
+    // A cluster that was never started is no candidate.
+    scene.expect("server restore --dir unused", 0, "sapwood cluster backups claim");
+    let done = scene.json("");
+    assert_eq!((&done["restored"], &done["backup"]), (&json!(true), &plan["backup"]));
+    let _dev = scene.laptop.start(&format!("dev {}", scene.store));
+    assert_eq!(scene.laptop.run("sapwood -q topic consume logs -o start -e"), "one\n");
+
+    let id = done["cluster_id"].as_str().expect("an id");
+    scene.await_backup(|name| name.cluster_id == id);
+    scene.expect("server restore --dry-run", 2, "--from");
+    assert_eq!(scene.json(&format!("--dry-run --from {id}"))["from"], id);
+}
+
+#[test]
+fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
+    let scene = Scene::new();
+    let plan = scene.json("--dry-run --brokers 2:west,1:east --cluster-id new");
+    let key = plan["backup"].as_str().expect("a key");
+    let command =
+        format!("sapwood server restore --backup {key} --cluster-id new --brokers 1:east,2:west");
+    assert_eq!(plan["command"], command);
+    for (options, code, part) in [
+        ("--brokers 1,2", 2, "needs --backup and --cluster-id"),
+        ("--brokers 1,1", 2, "twice"),
+        ("--cluster-id a --override cluster.id=b", 2, "but cluster.id is b"),
+        ("--from other", 3, "no backups of cluster other"),
+        ("--backup latest", 2, "expected a key"),
+    ] {
+        scene.expect(&format!("server restore --dir empty {options}"), code, part);
+    }
+    fs::remove_dir_all(scene.folder.root().join("tails")).expect("the tails");
+    scene.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
+    fs::remove_dir_all(scene.folder.root().join("backups")).expect("the backups");
+    scene.expect("server restore --dry-run", 3, "the store has no backups");
+    scene.expect(&format!("server restore --dir empty --backup {key}"), 3, "expired");
+}
+
+#[test]
+fn a_pod_restores_its_volume_only_until_the_restored_cluster_has_a_backup() {
+    let scene = Scene::new();
+    let plan = scene.json("--dry-run");
+    let key = plan["backup"].as_str().expect("a key");
+    let pod = |dir: &str| {
+        format!(
+            "kubernetes restore --name sapwood --dir {dir} --backup {key} --cluster-id new -- --timeout 2s"
+        )
+    };
+    scene.expect(&pod("first"), 0, "This node is restored");
+    let dev = scene.laptop.start(&format!("dev --dir first {}", scene.store));
+    scene.await_backup(|name| name.cluster_id == "new");
+    scene.expect(&pod("replaced"), 0, "cluster new is running");
+    dev.stop();
+    scene.expect(&pod("replaced"), 5, "restore.backup=backups/new/");
+    scene.laptop.shell("test ! -e replaced");
+
+    fs::remove_dir_all(scene.folder.root()).expect("the store");
+    scene.expect(&pod("first"), 0, "already belongs to cluster new");
+}
