@@ -16,6 +16,7 @@ Summary: Kafka-compatible log broker
 License: Apache-2.0
 AutoReqProv: no
 Requires: bash, coreutils, util-linux
+Recommends: ca-certificates
 Requires(pre): /usr/sbin/useradd
 Provides: user(sapwood), group(sapwood)
 

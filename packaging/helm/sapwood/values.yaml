@@ -42,6 +42,30 @@ storage:
   # The default is the cluster's default storage class.
   className: ""
 
+# The object store for backups and tiered storage. A change restarts the brokers one at a time.
+objectStore:
+  # remote.store.url, such as s3://bucket/prefix, gs://bucket/prefix or az://container/prefix. Each cluster needs its own prefix.
+  url: ""
+  # The address of a server other than the cloud's, and the region of an S3 bucket.
+  endpoint: ""
+  region: ""
+  # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A web identity needs none.
+  credentialsSecret: ""
+
+serviceAccount:
+  # Annotations of the brokers' account, which give it a web identity, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
+# Fills the empty volumes of a new release from a backup in objectStore.url. Remove it once the cluster runs.
+# Use the old cluster's security.encoderSecret, or enter the passwords of its links again.
+restore:
+  # The key of the backup, as `sapwood server restore --dry-run` prints it.
+  backup: ""
+  # The id of the new cluster. The default is derived from the key, and from the release's name and namespace.
+  clusterId: ""
+  # Restore the backup even if some of its objects are missing, and give up their records.
+  acceptLoss: false
+
 # Memory beyond the broker's own use becomes page cache, which makes reads fast.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
@@ -58,7 +82,7 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
-# Environment variables, volumes and mounts for the broker's container.
+# Environment variables, volumes and mounts for the broker's container, and for the one that restores its volume.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
@@ -98,7 +122,7 @@ security:
   # A Secret whose key `password` is the password of the user `admin`. The default is a generated one.
   adminSecret: ""
   # A Secret whose key `secret` is password.encoder.secret, which encrypts the passwords of links. The default is a generated one.
-  # It is used even without `enabled`.
+  # It is used even without `enabled`. Backups do not have it, so keep a copy outside of Kubernetes.
   encoderSecret: ""
   # More principals that may do everything, such as User:ada.
   superUsers: []

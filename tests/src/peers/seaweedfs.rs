@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
@@ -35,9 +36,14 @@ impl SeaweedFs {
     /// The secret of both access keys.
     pub const SECRET: &str = "secret-of-seaweedfs";
 
+    /// Returns the path of `weed`, which is linked statically.
+    pub fn program() -> Result<PathBuf> {
+        Ok(conda::environment("seaweedfs", &["seaweedfs=4.18"])?.join("bin/weed"))
+    }
+
     /// Starts the server, and waits until it serves the bucket.
     pub fn start() -> Result<Self> {
-        let weed = conda::environment("seaweedfs", &["seaweedfs=4.18"])?.join("bin/weed");
+        let weed = Self::program()?;
         let dir = TempDir::new()?;
         // Neither is an administrator, for whom a PUT would create a missing bucket.
         let identities = json!({"identities": [

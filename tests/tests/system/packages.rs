@@ -72,7 +72,12 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
             "-rw-r--r-- root/root /usr/share/zsh/vendor-completions/_sapwood",
         ]
     );
-    for (field, value) in [("Package", "sapwood"), ("Version", "0.0.1"), ("Depends", "adduser")] {
+    for (field, value) in [
+        ("Package", "sapwood"),
+        ("Version", "0.0.1"),
+        ("Depends", "adduser"),
+        ("Recommends", "ca-certificates"),
+    ] {
         assert_eq!(packages.field(field).expect(field), value);
     }
     let root = packages.unpacked().expect("the package unpacks");

@@ -120,6 +120,32 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* The fields of a container that has a broker's volume and configuration. It ends with the list of variables. */}}
+{{- define "sapwood.node" -}}
+{{ include "sapwood.container" . }}
+resources: {{ toJson .Values.resources }}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/sapwood}
+  - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
+  - {name: prepared, mountPath: /run/sapwood, readOnly: true}
+  {{- if .Values.security.enabled }}
+  - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
+  {{- end }}
+  {{- with .Values.extraVolumeMounts }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- with .Values.objectStore.credentialsSecret }}
+envFrom: [{secretRef: {name: {{ quote . }}}}]
+{{- end }}
+env:
+  - {name: XDG_CONFIG_HOME, value: /etc/xdg}
+  - name: SAPWOOD_PASSWORD_ENCODER_SECRET
+    valueFrom: {secretKeyRef: {name: {{ include "sapwood.encoderSecret" . | quote }}, key: secret}}
+  {{- with .Values.extraEnv }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end }}
+
 {{/* The fields of a container that connects to the brokers as a super user. It ends with the list of mounts. */}}
 {{- define "sapwood.tool" -}}
 {{ include "sapwood.container" . }}

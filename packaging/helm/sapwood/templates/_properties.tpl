@@ -34,6 +34,9 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- if gt (int .Values.controllers) 1 }}
   {{- $config = dict "default.replication.factor" 3 "min.insync.replicas" 2 }}
 {{- end }}
+{{- range $key, $value := pick .Values.objectStore "url" "endpoint" "region" }}
+  {{- if $value }}{{ $_ := set $config (print "remote.store." $key) $value }}{{ end }}
+{{- end }}
 {{- if $isSecured }}
   {{- $_ := set $config "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}
 {{- else }}

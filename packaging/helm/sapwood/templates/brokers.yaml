@@ -74,17 +74,28 @@ spec:
             - {name: templates, mountPath: /etc/sapwood/templates, readOnly: true}
             - {name: prepared, mountPath: /run/sapwood}
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        {{- with .Values.restore.backup }}
+        {{- /* Like Kafka's ids, it is 16 bytes in base64. */}}
+        {{- $derived := print . (include "sapwood.globalName" $) | sha256sum | trunc 21 | printf "%sA" }}
+        - name: restore
+          args:
+            - kubernetes
+            - restore
+            - --name={{ $name }}
+            - --config=/run/sapwood/server.properties
+            - --backup={{ . }}
+            - --cluster-id={{ $.Values.restore.clusterId | default $derived }}
+            - --brokers=$(BROKERS)
+            {{- if $.Values.restore.acceptLoss }}
+            - --accept-loss
+            {{- end }}
+          {{- include "sapwood.node" $ | nindent 10 }}
+            - {name: BROKERS, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: brokers}}}
+        {{- end }}
       containers:
         - name: broker
-          {{- include "sapwood.container" . | nindent 10 }}
           args: [server, start, --config, /run/sapwood/server.properties]
-          env:
-            - {name: XDG_CONFIG_HOME, value: /etc/xdg}
-            - name: SAPWOOD_PASSWORD_ENCODER_SECRET
-              valueFrom: {secretKeyRef: {name: {{ include "sapwood.encoderSecret" . | quote }}, key: secret}}
-            {{- with .Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          {{- include "sapwood.node" . | nindent 10 }}
           ports:
             - {name: internal, containerPort: 9091}
             - {name: client, containerPort: 9092}
@@ -107,17 +118,6 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          resources: {{ toJson .Values.resources }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/sapwood}
-            - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
-            - {name: prepared, mountPath: /run/sapwood, readOnly: true}
-            {{- if .Values.security.enabled }}
-            - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
-            {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
       volumes:
         {{- include "sapwood.volumes" (list . false) | nindent 8 }}
         - {name: templates, secret: {secretName: {{ $name }}-properties}}

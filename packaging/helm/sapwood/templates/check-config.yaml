@@ -40,6 +40,10 @@ spec:
           {{- include "sapwood.container" . | nindent 10 }}
           resources: {{ toJson .Values.toolResources }}
           env: {{ toJson .Values.extraEnv }}
+          {{- with .Values.objectStore.credentialsSecret }}
+          # This upgrade may create the Secret.
+          envFrom: [{secretRef: {name: {{ quote . }}, optional: true}}]
+          {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/sapwood}
             - {name: prepared, mountPath: /run/sapwood, readOnly: true}

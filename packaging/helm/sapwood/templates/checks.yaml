@@ -37,6 +37,14 @@
 {{- end }}
 {{- $config := dict }}
 {{- include "sapwood.flatten" (list $config "" .Values.config) }}
+{{- range $key, $value := pick .Values.objectStore "url" "endpoint" "region" }}
+  {{- if and $value (hasKey $config (print "remote.store." $key)) }}
+    {{- fail (printf "objectStore.%s and config.remote.store.%s are both set. Remove the second" $key $key) }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.restore.backup (not .Values.objectStore.url) }}
+  {{- fail "restore.backup needs objectStore.url" }}
+{{- end }}
 {{- if hasKey $config "password.encoder.secret" }}
   {{- fail "the chart sets config.password.encoder.secret itself. Remove it, and name your own Secret in security.encoderSecret" }}
 {{- end }}

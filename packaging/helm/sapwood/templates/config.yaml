@@ -30,6 +30,10 @@ data:
     "ssl.key.location" = "/etc/sapwood/tls/tls.key"
     "ssl.truststore.location" = "/etc/sapwood/tls/ca.crt"
     {{- end }}
+  {{- if .Values.restore.backup }}
+  # The pods read this list from here, so that scaling restarts none of them.
+  brokers: {{ until (int .Values.replicas) | join "," | quote }}
+  {{- end }}
   {{- with include "sapwood.clusterFile" . }}
   cluster.yaml: |
     {{- . | nindent 4 }}

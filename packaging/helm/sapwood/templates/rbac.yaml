@@ -5,7 +5,7 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+  {{- include "sapwood.metadata" (list . "" .Values.serviceAccount) | nindent 2 }}
 {{- if or .Values.rackLabel (and $isNodePort (not $hasDomain)) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -47,6 +47,9 @@ fn the_chart_renders_valid_configurations() {
     for values in [
         r"config.log\.retention\.ms=86400000000".to_owned(),
         "replicas=1,controllers=1".to_owned(),
+        format!(
+            "{quick},objectStore.url=s3://a/b,objectStore.endpoint=http://c,objectStore.region=d"
+        ),
         format!("{quick},replicas=7,controllers=5,external.type=NodePort,antiAffinity=required"),
         format!("{quick},external.type=LoadBalancer,rackLabel="),
         format!("{secured},external.type=TLSRoute,external.parentRefs[0].name=gateway"),
@@ -107,6 +110,10 @@ fn the_chart_explains_values_that_cannot_work() {
         ("config.node.id=7", "the chart sets config.node.id itself"),
         (r"config.num.partitions=1,config.num\.partitions=2", "num.partitions is set twice"),
         (r"config.password\.encoder\.secret=x", "security.encoderSecret"),
+        ("objectStore.url=bucket", "objectStore"),
+        ("objectStore.url=s3://a,config.remote.store.url=s3://b", "are both set"),
+        ("restore.backup=latest", "backup"),
+        ("restore.backup=backups/a/1_consistent", "needs objectStore.url"),
     ] {
         let (is_ok, output) =
             helm_with("template sapwood", &format!("guard.enabled=false,{values}"));
@@ -122,6 +129,38 @@ fn the_brokers_get_a_generated_encoder_secret_unless_the_values_name_one() {
         assert!(output.contains(&format!("{{name: \"{name}\", key: secret}}")), "{output}");
         assert_eq!(output.contains("  name: sapwood-encoder\n"), value.is_empty(), "{output}");
     }
+}
+
+#[test]
+fn a_restore_has_the_credentials_of_the_brokers_and_scaling_restarts_no_pod() {
+    let key = format!("backups/old/{:020}_{:032}_1_consistent", 1, 1);
+    let render = |replicas: u8| {
+        let values = format!(
+            "guard.enabled=false,replicas={replicas},objectStore.url=s3://a/b,objectStore.credentialsSecret=keys,\
+             serviceAccount.annotations.role=ours,restore.backup={key},restore.acceptLoss=true"
+        );
+        let (is_ok, rendered) = helm_with("template sapwood", &values);
+        assert!(is_ok, "{rendered}");
+        rendered
+    };
+    let pods = |rendered: &str| {
+        let (_, rest) = rendered.split_once("  podManagementPolicy").expect("a StatefulSet");
+        rest.split_once("  volumeClaimTemplates").expect("its end").0.to_owned()
+    };
+    let (three, five) = (render(3), render(5));
+    assert_eq!(pods(&three), pods(&five));
+    assert!(five.contains("  brokers: \"0,1,2,3,4\"\n"), "{five}");
+    assert_eq!(three.matches("\n    role: ours\n").count(), 1, "{three}");
+    let pod = pods(&three);
+    assert_eq!(pod.matches(r#"envFrom: [{secretRef: {name: "keys"}}]"#).count(), 2, "{pod}");
+
+    // The binary accepts the arguments, and gets as far as the configuration, which only a pod has.
+    let (_, rest) = pod.split_once("- name: restore\n          args:\n").expect("the container");
+    let arguments = rest.lines().map_while(|line| line.trim().strip_prefix("- "));
+    let mut command = sapwood_command().expect("the binary");
+    command.args(arguments.map(|word| word.replace("$(BROKERS)", "0,1,2")));
+    let (_, output) = run("sapwood", &mut command, LIMIT).expect("it runs");
+    assert!(output.contains("the configuration of the node is invalid"), "{output}");
 }
 
 #[test]

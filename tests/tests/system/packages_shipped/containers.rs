@@ -2,7 +2,7 @@
 
 use sapwood_tests::packages::{Machine, Packages};
 use sapwood_tests::peers::debian::Root;
-use sapwood_tests::peers::{conda, go_program, java_classes, maven, python_packages};
+use sapwood_tests::peers::{SeaweedFs, conda, go_program, java_classes, maven, python_packages};
 use sapwood_tests::process::{binary, ran, workspace};
 use serde_json::Value;
 use std::process::Command;
@@ -13,6 +13,10 @@ use super::LIMIT;
 const DEBIAN_PROMETHEUS: &str = r#"{"services": {"prometheus": {
     "image": "localhost/sapwood", "user": "0", "healthcheck": {"disable": true}, "volumes": ["/srv/prometheus:/usr/bin/prometheus"],
     "entrypoint": ["prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]}}}"#;
+
+/// Does the same for the image of SeaweedFS.
+const CONDA_SEAWEEDFS: &str = r#"{"services": {"store": {
+    "image": "localhost/sapwood", "user": "0", "volumes": ["/srv/weed:/usr/bin/weed"], "entrypoint": ["weed"]}}}"#;
 
 /// Boots a machine that has the image in `/srv/image.tar`, and a copy of `packaging`.
 fn with_image(containerfile: &str) -> Machine {
@@ -176,6 +180,23 @@ fn the_compose_files_serve_clients_on_the_host_and_in_containers() {
     machine.sh(&format!("{cluster} stop broker-1"));
     machine.sh("echo two | sapwood topic produce logs -b 127.0.0.1:9093");
     assert_eq!(read_in_container(&machine, "cluster", "broker-3"), "two\n");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn the_compose_file_with_a_bucket_restores_a_lost_volume() {
+    let machine = with_compose();
+    let tiered = "docker-compose --file /srv/packaging/compose/tiered.yaml";
+    assert_private_and_complete(&machine, tiered);
+    machine.copy(&SeaweedFs::program().expect("SeaweedFS"), "srv/weed");
+    machine.sh(&format!("echo '{CONDA_SEAWEEDFS}' > /srv/store.json"));
+    let tiered = format!("{tiered} --file /srv/store.json");
+    machine.sh(&format!("{tiered} up --wait"));
+    machine.until("sapwood topic create logs -p 1");
+    let restore = format!("{tiered} run --rm -T broker server restore");
+    machine.until(&format!("{restore} --dry-run | grep '1 topic, 1 partition'"));
+    machine.sh(&format!("{tiered} down --volumes broker; {restore}; {tiered} up --wait"));
+    machine.until("sapwood topic describe logs");
 }
 
 fn read_in_container(machine: &Machine, project: &str, broker: &str) -> String {
