@@ -8,7 +8,7 @@ use engine::metadata::backup::{BackupKind, BackupName};
 use jiff::SignedDuration;
 use platform::Store;
 use protocol::ids::TimestampMs;
-use server::restore::Source;
+use server::restore::{RestoreError, Source};
 
 use super::list;
 
@@ -60,7 +60,7 @@ impl Choice {
 }
 
 impl ChoiceArgs {
-    /// Chooses the newest candidate that is complete. If none is, or a loss is accepted, it chooses the newest.
+    /// Chooses the newest candidate that is readable, and complete unless a loss is accepted. If none is, it chooses the newest.
     pub(super) async fn choose(
         &self,
         store: &dyn Store,
@@ -70,17 +70,18 @@ impl ChoiceArgs {
         let clusters = clusters(list(store).await?);
         let (newest, older) = self.candidates(&clusters, now)?;
         let (mut source, mut skipped) = (open(store, newest).await?, Vec::new());
-        if !accepts_loss && !source.missing.is_empty() {
-            let mut incomplete = vec![why_skipped(&source)];
+        if let Some(why) = obstacle(&source, accepts_loss) {
+            let mut passed = vec![why];
             for name in older.into_iter().take(ATTEMPTS_MAX - 1) {
                 let earlier = open(store, name).await?;
-                if earlier.missing.is_empty() {
-                    (source, skipped) = (earlier, incomplete);
+                let Some(why) = obstacle(&earlier, accepts_loss) else {
+                    (source, skipped) = (earlier, passed);
                     break;
-                }
-                incomplete.push(why_skipped(&earlier));
+                };
+                passed.push(why);
             }
         }
+        let source = source.map_err(|error| unreadable(&error))?;
         Ok(Choice { name: source.name.clone(), source: Some(source), clusters, skipped })
     }
 
@@ -146,14 +147,31 @@ fn clusters(names: Vec<BackupName>) -> Vec<Cluster> {
     clusters
 }
 
-async fn open(store: &dyn Store, name: &BackupName) -> Result<Source, Failure> {
-    let source = Box::pin(Source::open(store, name)).await;
-    source.map_err(|error| Failure::other("read the backup", &error))
+/// Reads a backup. The inner error concerns only this one, so another may do.
+async fn open(
+    store: &dyn Store,
+    name: &BackupName,
+) -> Result<Result<Source, RestoreError>, Failure> {
+    match Box::pin(Source::open(store, name)).await {
+        Err(error @ RestoreError::Store(_)) => Err(unreadable(&error)),
+        source => Ok(source),
+    }
 }
 
-fn why_skipped(source: &Source) -> String {
-    let first = source.missing.first().map_or("", String::as_str);
-    format!("{} is newer, but needs --accept-loss: {first}", source.name.key())
+fn unreadable(error: &RestoreError) -> Failure {
+    Failure::other("read the backup", error)
+}
+
+/// Returns the reason to prefer an older backup, if there is one.
+fn obstacle(source: &Result<Source, RestoreError>, accepts_loss: bool) -> Option<String> {
+    match source {
+        Ok(Source { name, missing, .. }) => {
+            let first = missing.first().filter(|_| !accepts_loss)?;
+            Some(format!("{} needs --accept-loss: {first}", name.key()))
+        }
+        Err(RestoreError::Unreadable { key, why }) => Some(format!("{key}: {why}")),
+        Err(error) => Some(error.to_string()),
+    }
 }
 
 fn parse_key(key: &str) -> Result<BackupName, &'static str> {

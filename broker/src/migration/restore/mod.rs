@@ -88,6 +88,13 @@ impl Restore {
             Some(name) if is_repeated => Choice::unread(name),
             _ => self.choice.choose(&*node.store, self.accept_loss, node.now()).await?,
         };
+        if to.cluster_id == choice.name.cluster_id {
+            return Err(Failure::usage(format!("{} is the id of the old cluster", to.cluster_id))
+                .because("a restore creates a new cluster")
+                .advise(
+                    "change or remove --cluster-id and cluster.id (CLUSTER_ID in a container)",
+                ));
+        }
         let request = Request { backup: choice.name.clone(), to, accepts_loss: self.accept_loss };
         let verdict = self.judge(&choice);
         let outcome = match verdict.is_ok() && !self.dry_run {

@@ -56,9 +56,11 @@ impl Report<'_> {
     ) -> io::Result<()> {
         let source = self.choice.source.as_ref();
         let mut content = source.map(|source| Content::of(source, self.to)).unwrap_or_default();
-        // The notes of a real run include those about the metadata.
+        // The notes of a real run include those about the metadata, and the missing objects.
         if let Some(outcome) = self.outcome {
-            content.notes.clone_from(&outcome.notes);
+            let missing = BTreeSet::from_iter(self.choice.missing());
+            content.notes =
+                outcome.notes.iter().filter(|it| !missing.contains(it)).cloned().collect();
         }
         match format {
             OutputFormat::Json => output::json(out, &self.to_json(&content)),

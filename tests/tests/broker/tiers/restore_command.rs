@@ -106,6 +106,15 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
     ] {
         scene.expect(&format!("server restore --dir empty {options}"), code, part);
     }
+    let old = plan["from"].as_str().expect("an id");
+    scene.expect(&format!("server restore --dry-run --cluster-id {old}"), 2, "of the old cluster");
+
+    let name = BackupName::parse(key).expect("a name");
+    let damaged = BackupName { round: name.round + 1, ..name }.key();
+    fs::write(scene.folder.root().join(&damaged), "damaged").expect("a file");
+    let plan = scene.json("--dry-run");
+    assert!(plan["backup"] == key && plan["skipped"].to_string().contains(&damaged), "{plan}");
+
     fs::remove_dir_all(scene.folder.root().join("tails")).expect("the tails");
     scene.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
     fs::remove_dir_all(scene.folder.root().join("backups")).expect("the backups");
