@@ -5,7 +5,8 @@
 #
 # To lose the broker's disk, and restore it from the bucket:
 #
-#   docker compose --file packaging/compose/tiered.yaml down --volumes broker
+#   docker compose --file packaging/compose/tiered.yaml rm --stop --force broker
+#   docker volume rm sapwood-tiered_data
 #   docker compose --file packaging/compose/tiered.yaml run --rm broker server restore
 #   docker compose --file packaging/compose/tiered.yaml up
 #

@@ -195,7 +195,8 @@ fn the_compose_file_with_a_bucket_restores_a_lost_volume() {
     machine.until("sapwood topic create logs -p 1");
     let restore = format!("{tiered} run --rm -T broker server restore");
     machine.until(&format!("{restore} --dry-run | grep '1 topic, 1 partition'"));
-    machine.sh(&format!("{tiered} down --volumes broker; {restore}; {tiered} up --wait"));
+    machine.sh(&format!("{tiered} rm --stop --force broker; docker volume rm sapwood-tiered_data"));
+    machine.sh(&format!("{restore}; {tiered} up --wait"));
     machine.until("sapwood topic describe logs");
 }
 
