@@ -153,7 +153,7 @@ pub(crate) fn inherits_cleanup_policy(overrides: &impl Overrides) -> bool {
 impl TopicConfig {
     /// Like [`Self::resolve`], but keeps the broker's values for early deletion from a topic with a retention of its own, and its
     /// cleanup policy from a tiered topic.
-    pub(crate) fn of(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
+    pub fn of(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
         let mut config = Self::resolve(broker, overrides);
         let values = [&mut config.retention_topic_bytes, &mut config.retention_min_ms];
         for (key, value) in EARLY_DELETION.into_iter().zip(values) {

@@ -16,6 +16,8 @@
 //!
 //! The founder installs its image as a snapshot, as if Kafka's last leader had sent it. The image and the first membership therefore become
 //! durable together, terms and indexes continue Kafka's epochs and offsets, and the other nodes receive the image like any other snapshot.
+//!
+//! `sapwood server restore` writes the same file. All its nodes have the same image, so any restored controller may found the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -35,7 +37,7 @@ const FILE_NAME: &str = "adopted";
 const MAGIC: u32 = u32::from_be_bytes(*b"SWAD");
 const VERSION: u8 = 0;
 
-/// The metadata read from Apache Kafka, kept until a cluster is founded with it.
+/// The metadata read from Apache Kafka or from a backup, kept until a cluster is founded with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Adopted {
     /// The end of this node's copy of Kafka's metadata log.
@@ -77,6 +79,16 @@ impl Field for AdoptedEnd {
 }
 
 impl Adopted {
+    /// Returns the metadata of a restore. It has an end, so a controller that was not restored leaves the founding to one that was.
+    pub fn restored(image: Image) -> Self {
+        Self { end: LogEnd { epoch: LeaderEpoch(1), offset: Offset(1) }, voters: Vec::new(), image }
+    }
+
+    /// Returns whether it comes from a backup. The metadata of Kafka has no chains of backups.
+    pub fn is_restored(&self) -> bool {
+        self.image.remote().last_round().is_some()
+    }
+
     /// Stores the metadata durably in a metadata dir, which must have the directory of the log.
     pub fn write(&self, disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
         let mut content = vec![VERSION];

@@ -8,7 +8,7 @@
 //! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
 //!   others copy it. If two nodes each wrote a first entry, a disk replaced in between would make their entries differ.
 //! - If controllers have [adopted](super::adopted) the metadata of Apache Kafka, the one with the most recent copy takes the place of the
-//!   one with the lowest id.
+//!   one with the lowest id. So does a controller that was restored from a backup.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -31,7 +31,7 @@ pub struct RaftOptions {
     /// The initial voters of a new cluster, including this node. If empty, this node creates no cluster, and waits
     /// until it has joined an existing cluster. Ignored if there is a log.
     pub founders: BTreeMap<DirectoryId, Member>,
-    /// The metadata that this node has adopted from Apache Kafka. If this node creates the cluster, it begins with this metadata.
+    /// The metadata that this node has adopted from Apache Kafka or a backup. If this node creates the cluster, it begins with that.
     pub adopted: Option<Arc<Adopted>>,
     /// The addresses of this node's controller listener; empty if it has none.
     pub endpoints: Vec<Endpoint>,

@@ -48,7 +48,7 @@ pub(crate) trait LocalMember: Send + Sync {
     fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
-    /// Returns the metadata that this node has adopted from Apache Kafka.
+    /// Returns the metadata that this node has adopted from Apache Kafka or a backup.
     fn adopted(&self) -> Option<&Adopted>;
     /// Returns the controllers that have introduced themselves to this node.
     fn introduced(&self) -> Vec<NodeInfo>;

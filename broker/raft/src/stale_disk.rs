@@ -59,7 +59,7 @@ impl StaleDiskCheck {
         Self {
             node: options.node_id,
             directory: (options.directory_id, options.log_dir.clone()),
-            is_adopted: options.adopted.is_some(),
+            is_adopted: options.adopted.as_ref().is_some_and(|it| !it.is_restored()),
             writer,
             next,
             controllers,

@@ -237,4 +237,19 @@ mod tests {
         let minority = after_adoption([None, None, Some((4, 70))]);
         assert!(matches!(minority, [Wait(_), Wait(_), Refuse(_)]));
     }
+
+    #[test]
+    fn the_only_restored_controller_founds_the_cluster() {
+        let (options, adopted) =
+            (options([1, 2].map(named).into()), Adopted::restored(Image::default()));
+        let empty = introduction(1, false);
+        let restored =
+            NodeInfo { adopted: AdoptedEnd(Some(adopted.end)), ..introduction(2, false) };
+        let first =
+            judge(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
+        assert!(matches!(first, Verdict::Wait(_)));
+        let second =
+            judge(&restored, Some(&adopted), &options, &[(&options.controllers[0], Ok(empty))]);
+        assert!(matches!(second, Verdict::Create(_)));
+    }
 }

@@ -15,6 +15,7 @@ pub mod net;
 pub mod peers;
 mod queues;
 mod replication;
+pub mod restore;
 pub mod scheduling;
 pub mod telemetry;
 

@@ -7,6 +7,7 @@
 //! sapwood-last-process               the last process that used it      (last_process)
 //! sapwood-generations                counters that reveal a stale copy  (generations)
 //! sapwood-scrub-position             the next segment to check          (scrub_position)
+//! sapwood-restoring                  a restore has not finished         (restore)
 //! sapwood-journal/                   the newest records of all logs     (crate::journal)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
@@ -38,6 +39,7 @@ mod identity;
 mod last_process;
 mod moves;
 mod release;
+mod restore;
 mod scrub_position;
 mod siblings;
 #[cfg(test)]
@@ -62,6 +64,7 @@ pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
 pub use self::moves::{Move, recover_moves};
 pub use self::release::{begin_release, finish_release, pending_release, undo_adoption};
+pub use self::restore::{Content, LockedDir, LogRanges, Restoring};
 pub use self::scrub_position::ScrubPosition;
 pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
@@ -143,6 +146,15 @@ pub enum OpenError {
         path: PathBuf,
         /// The file that proves it.
         evidence: String,
+    },
+    /// A restore from a backup is running, or was interrupted.
+    #[error(
+        "log dir {path} has an unfinished restore, so its logs may be incomplete. Run \
+         `sapwood server restore` again, or empty all directories of this node", path = path.display()
+    )]
+    Restoring {
+        /// The log dir.
+        path: PathBuf,
     },
     /// The dir belongs to another node or cluster, or its identity is damaged.
     #[error("log dir {path}: {why}", path = path.display())]

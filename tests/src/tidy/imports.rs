@@ -32,6 +32,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "api",
             "net",
             "lifecycle",
+            "restore",
         ],
     ),
 ];

@@ -24,6 +24,13 @@ pub enum StartError {
          with empty directories. The partitions are unchanged. See \"Troubleshooting\" in docs/migrating/adoption.md"
     )]
     NotAdopted,
+    /// This node was restored from a backup, but its cluster was founded with other metadata.
+    #[error(
+        "the cluster does not come from the restore of this node: its controllers were not restored, used another backup or other \
+         options, or have lost other records. The partitions are unchanged. Empty the directories of the nodes that differ, and run the \
+         same `sapwood server restore` on them. A node with empty directories can also copy its replicas from the others"
+    )]
+    OtherRestore,
     /// The controller refused to register this broker.
     #[error("the controller refused to register this broker: {0}")]
     Refused(ApiError),

@@ -20,7 +20,7 @@ pub(super) struct MetadataDir {
     pub(super) path: PathBuf,
     /// True if the log already exists, or metadata was adopted for it.
     pub(super) has_log: bool,
-    /// The metadata of Apache Kafka, if this node has adopted it and has not joined its cluster yet.
+    /// The metadata of Apache Kafka or of a backup, if this node has adopted it and has not joined its cluster yet.
     pub(super) adopted: Option<Arc<Adopted>>,
     /// The initial controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
@@ -76,18 +76,22 @@ impl MetadataDir {
         self.own.as_ref()?.identity().directory_id
     }
 
-    /// Completes an adoption, now that the node has the metadata of its cluster.
+    /// Completes an adoption or a restore, now that the node has the metadata of its cluster.
     ///
-    /// A cluster that has none of the adopted topics was created empty, and would make this node set all its partitions aside.
+    /// A cluster that has none of the adopted topics was created empty, and would make this node set all its partitions aside. A
+    /// restore is identified by its chains of backups: with another one, the replicas would have different records at the same offsets.
     pub(super) fn finish_adoption(
         &mut self,
         disk: &AnyDisk,
         image: &Image,
     ) -> Result<(), StartError> {
         let Some(adopted) = self.adopted.take() else { return Ok(()) };
+        if !image.remote().has_rounds_of(adopted.image.remote()) {
+            return Err(StartError::OtherRestore);
+        }
         let topics = adopted.image.topics();
         let is_known = topics.iter().any(|topic| image.topics().by_id(topic.id).is_some());
-        if !is_known && !topics.is_empty() {
+        if !is_known && !topics.is_empty() && !adopted.is_restored() {
             return Err(StartError::NotAdopted);
         }
         Ok(Adopted::remove(disk, &self.path)?)

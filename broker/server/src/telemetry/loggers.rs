@@ -42,6 +42,7 @@ pub const LOGGERS: &[&str] = &[
     "broker::raft",
     "broker::reconcile",
     "broker::replication",
+    "broker::restore",
     "broker::server",
     "broker::share",
     "broker::switch",

@@ -68,6 +68,11 @@ impl Remote {
         self.round(chain).is_some_and(|last| number <= last.number)
     }
 
+    /// Returns whether it has begun all rounds that another image has.
+    pub fn has_rounds_of(&self, other: &Self) -> bool {
+        other.chains.iter().all(|(chain, last)| self.has_begun(*chain, last.number))
+    }
+
     /// Returns whether a run counts.
     pub fn contains(&self, name: &RunName) -> bool {
         self.log(name.partition).is_some_and(|log| log.contains(&name.run))

@@ -1,0 +1,128 @@
+//! The dirs of the node: the check that a restore may use them, and its first and last writes. All of this blocks.
+
+use std::path::{Path, PathBuf};
+
+use config::BrokerConfig;
+use engine::metadata::Image;
+use engine::metadata::backup::BackupName;
+use platform::Random;
+use protocol::ids::NodeId;
+use raft::Adopted;
+use storage::dir::{
+    ClusterId, Content, DirectoryId, LockedDir, LogRanges, METADATA_DIR, OpenError, Owner,
+    Restoring,
+};
+use storage::disk::{AnyDisk, Disk};
+
+use super::RestoreError;
+use super::replica::{Site, Written};
+use crate::lifecycle::metadata_dir::{self, is_same};
+
+/// Locked dirs whose content may be deleted.
+#[derive(Debug)]
+pub(super) struct Vacant {
+    disk: AnyDisk,
+    node_id: NodeId,
+    cluster_id: ClusterId,
+    log_dirs: Vec<LockedDir>,
+    /// The metadata dir, unless it is one of the log dirs.
+    separate: Option<LockedDir>,
+    pub(super) metadata_dir: PathBuf,
+}
+
+impl Vacant {
+    /// Locks and checks the dirs. Returns `None` if the node already belongs to the new cluster.
+    pub(super) fn lock(
+        disk: AnyDisk,
+        config: &BrokerConfig,
+        cluster_id: ClusterId,
+        announcement: &BackupName,
+    ) -> Result<Option<Self>, RestoreError> {
+        let log_dirs = config.cluster.log_dirs.iter().map(|path| LockedDir::lock(&disk, path));
+        let log_dirs = log_dirs.collect::<Result<Vec<_>, _>>()?;
+        let metadata_dir = metadata_dir::path(&disk, config);
+        let is_separate = !log_dirs.iter().any(|dir| is_same(&dir.path, &metadata_dir));
+        let separate = is_separate.then(|| LockedDir::lock(&disk, &metadata_dir)).transpose()?;
+        let node_id = config.cluster.node_id;
+        let dirs = Self { disk, node_id, cluster_id, log_dirs, separate, metadata_dir };
+        if dirs.unfinished().next().is_none() && dirs.is_restored(announcement)? {
+            return Ok(None);
+        }
+        if let Some(dir) = dirs.all().find(|dir| !dirs.may_erase(dir)) {
+            return Err(RestoreError::NotEmpty(dir.path.clone()));
+        }
+        Ok(Some(dirs))
+    }
+
+    /// Empties the dirs. The node cannot start from now on, until the restore is [finished](finish).
+    pub(super) fn begin(self, random: &Random) -> Result<Restoring, RestoreError> {
+        let Self { disk, node_id, cluster_id, log_dirs, separate, metadata_dir } = self;
+        let owner = || Owner {
+            node_id,
+            cluster_id: Some(cluster_id.clone()),
+            fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
+        };
+        Restoring::begin(&disk, log_dirs, separate, owner).map_err(|it| failed(&metadata_dir, &it))
+    }
+
+    fn all(&self) -> impl Iterator<Item = &LockedDir> {
+        self.log_dirs.iter().chain(&self.separate)
+    }
+
+    fn unfinished(&self) -> impl Iterator<Item = &LockedDir> {
+        self.all().filter(|dir| dir.content == Content::Unfinished)
+    }
+
+    fn is_in_cluster(&self, dir: &LockedDir) -> bool {
+        dir.cluster_id.as_ref() == Some(&self.cluster_id)
+    }
+
+    fn is_restored(&self, announcement: &BackupName) -> Result<bool, RestoreError> {
+        let (path, doing) = (&self.metadata_dir, "read the adopted metadata");
+        let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };
+        match Adopted::read(&self.disk, path).map_err(unreadable)? {
+            Some(adopted) if announcement.is_own(adopted.image.remote()) => Ok(true),
+            Some(adopted) if adopted.is_restored() => Err(RestoreError::OtherRestore(path.clone())),
+            Some(_) => Ok(false),
+            None => Ok(self.all().any(|it| it.content == Content::Used && self.is_in_cluster(it))),
+        }
+    }
+
+    fn may_erase(&self, dir: &LockedDir) -> bool {
+        match dir.content {
+            Content::Empty => dir.cluster_id.is_none() || self.is_in_cluster(dir),
+            Content::Unfinished => true,
+            // A restore that was interrupted in its last step has finished some of its dirs.
+            Content::Unused => {
+                dir.cluster_id.is_some()
+                    && self.unfinished().any(|other| other.cluster_id == dir.cluster_id)
+            }
+            Content::Used => false,
+        }
+    }
+}
+
+/// Writes the checkpoints and the metadata, with which the node may start.
+pub(super) fn finish(
+    site: &Site,
+    logs: &[Written],
+    metadata_dir: &Path,
+    image: Image,
+) -> Result<(), RestoreError> {
+    let mut ranges = vec![LogRanges::new(); site.dirs.log_dirs().len()];
+    for Written { replica, offsets, .. } in logs.iter().filter(|it| it.replica.deleted_at.is_none())
+    {
+        ranges[replica.log_dir].insert(replica.id.clone(), offsets.clone());
+    }
+    let disk = site.files.disk();
+    let write_metadata = || {
+        disk.create_dir(&metadata_dir.join(METADATA_DIR))?;
+        disk.sync_dir(metadata_dir)?;
+        Adopted::restored(image).write(disk, metadata_dir)
+    };
+    site.dirs.finish(&ranges, metadata_dir, write_metadata).map_err(|it| failed(metadata_dir, &it))
+}
+
+fn failed(metadata_dir: &Path, error: &std::io::Error) -> RestoreError {
+    RestoreError::disk(metadata_dir, &format!("{error} (there, or in another of log.dirs)"))
+}

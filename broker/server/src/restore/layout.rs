@@ -1,0 +1,109 @@
+//! The logs that this node reads and writes, and their log dirs.
+
+use std::collections::BTreeMap;
+
+use config::{BrokerConfig, TopicConfig};
+use engine::metadata::backup::LogBackup;
+use engine::metadata::{ConfigValues, Image, Topic};
+use engine::restore::write_epoch;
+use platform::Store;
+use protocol::ids::{TimestampMs, TopicPartition};
+
+use super::RestoreError;
+use super::plan::{Plan, find_slices};
+use super::replica::Replica;
+use super::source::Source;
+use super::transfer::Task;
+use crate::logs::hosted::Key;
+use crate::logs::topic::log_config;
+
+/// The size that a log counts as when the logs are spread over the log dirs, in addition to its batches.
+const LOG_BYTES: u64 = 1 << 20;
+
+/// The work of this node.
+#[derive(Debug, Default)]
+pub(super) struct Layout {
+    pub(super) tasks: Vec<Task>,
+    /// The replicas of the coordinators' topics. Their content depends on the ends of all other logs.
+    pub(super) coordinators: Vec<Replica>,
+}
+
+impl Layout {
+    /// Lists this node's replicas in the new image. With `checks_all`, it reads all other partitions too.
+    pub(super) fn new(config: &BrokerConfig, image: &Image, checks_all: bool) -> Self {
+        let (mut layout, nothing) = (Self::default(), ConfigValues::new());
+        let mut add = |topic: &Topic, values: &ConfigValues, deleted_at: Option<TimestampMs>| {
+            let settings = TopicConfig::of(config, values);
+            for (index, partition) in topic.numbered() {
+                let id = TopicPartition { topic: topic.name.clone(), partition: index };
+                let epoch = write_epoch(partition);
+                let replica =
+                    partition.replicas.contains(&config.cluster.node_id).then(|| Replica {
+                        id: id.clone(),
+                        topic_id: topic.id,
+                        log_dir: 0,
+                        config: log_config(&settings, &id, image),
+                        epoch,
+                        deleted_at,
+                    });
+                if topic.name.is_internal() {
+                    layout.coordinators.extend(replica);
+                } else if replica.is_some() || checks_all {
+                    let (key, plan) = ((topic.id, index), Plan::default());
+                    layout.tasks.push(Task { key, id, epoch, plan, replica });
+                }
+            }
+        };
+        for topic in image.topics().iter() {
+            add(topic, image.configs().of_topic(&topic.name).map_or(&nothing, |it| it), None);
+        }
+        for trashed in image.trash().oldest_first() {
+            add(&trashed.topic, &trashed.config, Some(trashed.deleted_at));
+        }
+        layout
+    }
+
+    /// Plans each task, and orders them so that neighbors have their slices in the same tails.
+    pub(super) async fn plan(
+        &mut self,
+        store: &dyn Store,
+        source: &Source,
+        piece_bytes: u64,
+    ) -> Result<(), RestoreError> {
+        let logs: BTreeMap<Key, &LogBackup> =
+            self.tasks.iter().filter_map(|it| Some((it.key, source.backup.log(it.key)?))).collect();
+        let mut slices = find_slices(store, source, &logs).await?;
+        for task in &mut self.tasks {
+            if let Some(log) = logs.get(&task.key) {
+                let slices = slices.remove(&task.key).unwrap_or_default();
+                task.plan = Plan::new(source, log, slices, piece_bytes);
+            }
+        }
+        self.tasks.sort_by_cached_key(|task| {
+            let series = logs.get(&task.key).and_then(|log| log.series);
+            (series.map(|it| (it.chain, it.node)), task.key)
+        });
+        Ok(())
+    }
+
+    /// Gives each replica the log dir with the least data so far, but a cordoned one only if there is no other.
+    pub(super) fn spread(&mut self, config: &BrokerConfig) {
+        let mut loads = vec![0; config.cluster.log_dirs.len()];
+        let mut place = |replica: &mut Replica, bytes: u64| {
+            let best = (0..loads.len()).min_by_key(|&dir| (config.is_cordoned(dir), loads[dir]));
+            replica.log_dir = best.expect("a node has a log dir");
+            loads[replica.log_dir] += LOG_BYTES + bytes;
+        };
+        for Task { plan, replica, .. } in &mut self.tasks {
+            if let Some(replica) = replica {
+                place(replica, plan.pieces.iter().map(|piece| piece.location.bytes()).sum());
+            }
+        }
+        self.coordinators.iter_mut().for_each(|replica| place(replica, 0));
+    }
+
+    /// Returns the number of this node's replicas.
+    pub(super) fn replicas(&self) -> usize {
+        self.tasks.iter().filter(|task| task.replica.is_some()).count() + self.coordinators.len()
+    }
+}

@@ -1,0 +1,326 @@
+//! Restores a stopped node from a backup in the object store. Each node of the new cluster does so alone, with the same [`Request`].
+//!
+//! The steps must keep their order:
+//!
+//! 1. Lock the dirs, and refuse those with other data.
+//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no runs or tails from then on.
+//! 3. Read the backup, and check that its objects exist.
+//! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
+//!
+//! All replicas of a partition get the same batches. A node that was interrupted, or has other logs than the cluster's founder, does
+//! not start. One that was never restored is like a node with a new disk: it founds no cluster beside a restored controller, and reports
+//! its replicas as lost before it could lead them.
+
+mod dirs;
+mod error;
+mod layout;
+mod plan;
+mod reader;
+mod replica;
+mod requests;
+mod source;
+#[cfg(test)]
+mod tests;
+mod transfer;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use aws_lc_rs::digest;
+use config::BrokerConfig;
+use engine::metadata::backup::{Backup, BackupName, CoordinatorBackup};
+use engine::metadata::{BackupRecord, Image};
+use engine::restore::{Destination, Restored};
+use futures::future::join_all;
+use platform::{Platform, Store, Workers, pass_on};
+use protocol::ids::Offset;
+use storage::dir::ClusterId;
+use storage::disk::AnyDisk;
+use storage::files::{Budget, OpenFiles};
+use tokio::sync::Semaphore;
+use uuid::Uuid;
+
+use self::dirs::Vacant;
+pub use self::error::RestoreError;
+use self::layout::Layout;
+use self::replica::{Replica, Site, Writer, Written};
+pub use self::source::{Source, list};
+use self::transfer::{Copied, Loss, Transfer};
+use crate::logs::hosted::Key;
+
+/// The size of a GET. The memory of a restore is about 64 times as large.
+const PIECE_BYTES: u64 = 4 << 20;
+
+/// The number of logs that are written at once, so that the file system merges their syncs.
+const WRITERS: usize = 32;
+
+/// The files and maps that those logs keep open.
+const FILES: Budget = Budget { files_max: 4 * WRITERS, maps_max: WRITERS };
+
+/// The arguments of a restore, which must be the same on all nodes.
+#[derive(Clone, Debug)]
+pub struct Request {
+    /// The backup.
+    pub backup: BackupName,
+    /// The new cluster.
+    pub to: Destination,
+    /// True if a log may end where an object is missing or damaged. Each node then reads the records of all partitions, because
+    /// the groups' offsets depend on those ends.
+    pub accepts_loss: bool,
+}
+
+/// The state of a running restore.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// The number of replicas that are written.
+    pub partitions: usize,
+    /// The number of this node's replicas.
+    pub partitions_total: usize,
+    /// The size of the batches that were read.
+    pub bytes: u64,
+}
+
+/// The result of a restore.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Outcome {
+    /// True if the node already belongs to the new cluster, so that nothing was done.
+    pub was_restored_before: bool,
+    /// The number of this node's replicas.
+    pub partitions: usize,
+    /// The size of the batches that were read.
+    pub bytes: u64,
+    /// The number of abort markers in those replicas.
+    pub aborted_transactions: usize,
+    /// Sentences about everything that was dropped, changed or lost.
+    pub notes: Vec<String>,
+}
+
+/// Restores the node with this configuration from `platform.store`. After an error, it can be repeated.
+pub async fn run(
+    disk: &AnyDisk,
+    platform: &Platform,
+    config: &BrokerConfig,
+    request: &Request,
+    progress: &mut (dyn FnMut(Progress) + Send),
+) -> Result<Outcome, RestoreError> {
+    let restore = Restore { disk, platform, config, request, piece_bytes: PIECE_BYTES };
+    Box::pin(restore.run(progress)).await
+}
+
+struct Restore<'a> {
+    disk: &'a AnyDisk,
+    platform: &'a Platform,
+    config: &'a BrokerConfig,
+    request: &'a Request,
+    piece_bytes: u64,
+}
+
+/// The logs so far.
+#[derive(Default)]
+struct Tally {
+    logs: Vec<Written>,
+    losses: BTreeMap<Key, Loss>,
+    bytes: u64,
+}
+
+impl Restore<'_> {
+    async fn run(
+        &self,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Outcome, RestoreError> {
+        let Self { platform, config, request, .. } = *self;
+        let announcement = engine::restore::announcement(&request.backup, &request.to);
+        let Some(vacant) = self.lock(announcement.clone()).await? else {
+            return Ok(Outcome { was_restored_before: true, ..Outcome::default() });
+        };
+        self.check_brokers()?;
+        let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
+        if !config.remote.store_read_only {
+            requests::put(store, &announcement.key(), Backup::default().encode()).await?;
+        }
+        let source = Source::open(store, &request.backup).await?;
+        let Restored { image, mut notes } =
+            engine::restore::image(&source.name, &source.backup, &request.to);
+        let layout = self.lay_out(store, &source, &image).await?;
+
+        let metadata_dir = vacant.metadata_dir.clone();
+        let site = self.begin(vacant).await?;
+        let Tally { logs, losses, bytes } =
+            self.write_logs(store, &site, (&source, &image), layout, progress).await?;
+        let image = image.apply(&[fingerprint(&announcement, &losses).into()]);
+        let partitions = logs.len();
+        let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
+        let finish = move || dirs::finish(&site, &logs, &metadata_dir, image);
+        blocking(&platform.workers, finish).await?;
+
+        notes.extend(source.missing);
+        notes.extend(losses.into_values().map(|loss| loss.description));
+        Ok(Outcome { was_restored_before: false, partitions, bytes, aborted_transactions, notes })
+    }
+
+    fn cluster_id(&self) -> Result<ClusterId, RestoreError> {
+        let id = &self.request.to.cluster_id;
+        let refuse = |why: String| RestoreError::ClusterId { id: id.clone(), why };
+        if *id == self.request.backup.cluster_id {
+            return Err(refuse("the old cluster has it. Choose a new one".into()));
+        }
+        if let Some(configured) = self.config.node.cluster_id.as_ref().filter(|it| *it != id) {
+            return Err(refuse(format!("cluster.id is {configured}. Change or remove that key")));
+        }
+        let invalid = || refuse("it must be one word. Choose another".into());
+        ClusterId::new(id).ok_or_else(invalid)
+    }
+
+    fn check_brokers(&self) -> Result<(), RestoreError> {
+        let me = self.config.cluster.node_id;
+        let brokers = &self.request.to.brokers;
+        let is_listed = brokers.iter().any(|(id, _)| *id == me);
+        match !brokers.is_empty() && is_listed == self.config.node.process_roles.broker {
+            true => Ok(()),
+            false => Err(RestoreError::Brokers(me)),
+        }
+    }
+
+    async fn lock(&self, announcement: BackupName) -> Result<Option<Vacant>, RestoreError> {
+        let (disk, cluster_id) = (self.disk.clone(), self.cluster_id()?);
+        let config = Box::new(self.config.clone());
+        let lock = move || Vacant::lock(disk, &config, cluster_id, &announcement);
+        blocking(&self.platform.workers, lock).await
+    }
+
+    /// Plans the work, and refuses a loss that is already known, unless it is accepted.
+    async fn lay_out(
+        &self,
+        store: &dyn Store,
+        source: &Source,
+        image: &Image,
+    ) -> Result<Layout, RestoreError> {
+        let accepts_loss = self.request.accepts_loss;
+        if !accepts_loss && let Some((first, others)) = source.missing.split_first() {
+            return Err(RestoreError::Incomplete(match others.len() {
+                0 => first.clone(),
+                more => format!("{first}, and {more} more"),
+            }));
+        }
+        let mut layout = Layout::new(self.config, image, accepts_loss);
+        layout.plan(store, source, self.piece_bytes).await?;
+        if !accepts_loss && let Some(task) = layout.tasks.iter().find(|task| task.plan.has_gap) {
+            let loss = Loss::of_gap(&task.id, task.plan.offsets.end);
+            return Err(RestoreError::Incomplete(loss.description));
+        }
+        layout.spread(self.config);
+        Ok(layout)
+    }
+
+    async fn begin(&self, vacant: Vacant) -> Result<Arc<Site>, RestoreError> {
+        let random = self.platform.random.clone();
+        let dirs = blocking(&self.platform.workers, move || vacant.begin(&random)).await?;
+        let files = OpenFiles::new(self.disk.clone(), FILES);
+        let (now, backup_time) = (self.platform.clock.wall(), self.request.backup.time);
+        Ok(Arc::new(Site { dirs, files, now, backup_time }))
+    }
+
+    async fn write_logs(
+        &self,
+        store: &dyn Store,
+        site: &Arc<Site>,
+        (source, image): (&Source, &Image),
+        layout: Layout,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Tally, RestoreError> {
+        let (partitions_total, mut tally) = (layout.replicas(), Tally::default());
+        let mut report = |tally: &Tally| {
+            progress(Progress {
+                partitions: tally.logs.len(),
+                partitions_total,
+                bytes: tally.bytes,
+            });
+        };
+        report(&tally);
+        let (workers, accepts_loss) = (&self.platform.workers, self.request.accepts_loss);
+        let transfer =
+            Transfer { store, workers, site, piece_bytes: self.piece_bytes, accepts_loss };
+        let mut note = |finished: Vec<Copied>, bytes: u64| {
+            for Copied { key, written, loss } in finished {
+                tally.logs.extend(written);
+                tally.losses.extend(loss.map(|loss| (key, loss)));
+            }
+            tally.bytes += bytes;
+            report(&tally);
+        };
+        transfer.run(layout.tasks, &mut note).await?;
+
+        let mut jobs = Vec::new();
+        for replica in layout.coordinators {
+            jobs.push(coordinator_job(site, replica, (&source.backup, image), &tally.losses));
+        }
+        tally.logs.extend(in_parallel(workers, jobs).await?);
+        report(&tally);
+        Ok(tally)
+    }
+}
+
+/// Returns the job that writes a coordinator's log. No offset in it exceeds the end of the restored records, so a group skips nothing.
+fn coordinator_job(
+    site: &Arc<Site>,
+    replica: Replica,
+    (backup, image): (&Backup, &Image),
+    losses: &BTreeMap<Key, Loss>,
+) -> impl FnOnce() -> Result<Written, RestoreError> + Send + use<> {
+    let end_of = |key: Key| match losses.get(&key) {
+        Some(loss) => Some(loss.end),
+        None => backup.log(key).map(|log| plan::local_offsets(log).end),
+    };
+    let is_its = |it: &&CoordinatorBackup| {
+        it.topic == replica.id.topic && it.partition == replica.id.partition
+    };
+    let coordinator = backup.coordinators.iter().find(is_its);
+    let records = coordinator.map(|it| engine::restore::coordinator_records(it, image, end_of));
+    let (records, site) = (records.unwrap_or_default(), Arc::clone(site));
+    move || {
+        let mut writer = Writer::create(&site, &replica, Offset::ZERO)?;
+        writer.append_records(&site, &records)?;
+        writer.finish(&site, Offset::ZERO)
+    }
+}
+
+/// Returns a chain without backups that stands for the ends of the logs. A node joins only a cluster that has its chains.
+///
+/// An object may vanish between the restores of two nodes. Their logs would then have different markers in the same epoch, which
+/// replication does not notice.
+fn fingerprint(announcement: &BackupName, losses: &BTreeMap<Key, Loss>) -> BackupRecord {
+    let mut hash = digest::Context::new(&digest::SHA256);
+    hash.update(announcement.key().as_bytes());
+    for ((topic, index), loss) in losses {
+        hash.update(format!(" {topic} {index} {}", loss.end).as_bytes());
+    }
+    let chain = *hash.finish().as_ref().first_chunk().expect("the hash has 32 bytes");
+    let BackupName { round, time, .. } = *announcement;
+    BackupRecord { chain: Uuid::from_bytes(chain), round, time }
+}
+
+/// Runs a job that blocks on a disk.
+async fn blocking<T: Send + 'static>(
+    workers: &Workers,
+    job: impl FnOnce() -> Result<T, RestoreError> + Send + 'static,
+) -> Result<T, RestoreError> {
+    workers.run(job).await.unwrap_or_else(|failure| {
+        pass_on(failure);
+        Err(RestoreError::Interrupted)
+    })
+}
+
+/// Runs such jobs, several at a time. It waits for all of them even after an error, so that none keeps the dirs locked.
+async fn in_parallel<T: Send + 'static>(
+    workers: &Workers,
+    jobs: Vec<impl FnOnce() -> Result<T, RestoreError> + Send + 'static>,
+) -> Result<Vec<T>, RestoreError> {
+    let (turns, mut running) = (&Semaphore::new(WRITERS), Vec::new());
+    for job in jobs {
+        running.push(async move {
+            let _turn = turns.acquire().await;
+            blocking(workers, job).await
+        });
+    }
+    join_all(running).await.into_iter().collect()
+}

@@ -1,0 +1,158 @@
+//! The plan of a log: the parts of runs and tails that have its batches. It depends only on the backup and its objects.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use engine::metadata::backup::LogBackup;
+use futures::future::try_join_all;
+use platform::Store;
+use protocol::ids::Offset;
+use storage::remote::{Run, RunName, Series, TailDirectory, TailName, TailSlice};
+
+use super::RestoreError;
+use super::requests::{self, Location, REQUESTS_MAX};
+use super::source::{Source, gaps};
+use crate::logs::hosted::Key;
+
+/// Whole batches in one object: a run, or a slice of a tail.
+#[derive(Clone, Debug)]
+pub(super) struct Extent {
+    location: Location,
+    offsets: Range<Offset>,
+}
+
+/// A part of an extent. It may begin and end within a batch.
+#[derive(Debug)]
+pub(super) struct Piece {
+    pub(super) location: Location,
+    /// The offsets of the whole extent.
+    pub(super) offsets: Range<Offset>,
+    /// True if the extent ends with it.
+    pub(super) is_last: bool,
+}
+
+/// The sources of a log.
+#[derive(Debug, Default)]
+pub(super) struct Plan {
+    /// The offsets of the local log.
+    pub(super) offsets: Range<Offset>,
+    /// They ascend, but may overlap, and reach beyond `offsets`.
+    pub(super) pieces: Vec<Piece>,
+    /// True if `offsets` ends early, because the next batch is missing.
+    pub(super) has_gap: bool,
+}
+
+/// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
+pub(super) fn local_offsets(log: &LogBackup) -> Range<Offset> {
+    match needs_runs(log) {
+        true if log.tail_start == log.end => log.remote.start..log.remote.end(),
+        true => log.remote.start..log.end,
+        false => log.tail_start..log.end,
+    }
+}
+
+/// Returns whether the runs belong on the disk. Clients read all other history from the store.
+fn needs_runs(log: &LogBackup) -> bool {
+    log.remote.is_compacted && !log.remote.spans.is_empty()
+}
+
+impl Plan {
+    /// Plans a log with the slices of its series, in pieces of at most `piece_bytes`.
+    pub(super) fn new(
+        source: &Source,
+        log: &LogBackup,
+        mut slices: Vec<Extent>,
+        piece_bytes: u64,
+    ) -> Self {
+        slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
+        let (runs, mut missing) = match needs_runs(log) {
+            true => (source.runs(log.partition), source.missing_runs(log)),
+            false => Default::default(),
+        };
+        missing.extend(gaps(log.tail_start..log.end, slices.iter().map(|it| it.offsets.clone())));
+        let Range { start, end } = local_offsets(log);
+        let end = missing.first().map_or(end, |gap| gap.start);
+
+        let (mut pieces, mut covered) = (Vec::new(), start);
+        for extent in runs.iter().map(|run| Extent::of_run(log.partition, *run)).chain(slices) {
+            if extent.offsets.start.max(covered) < extent.offsets.end.min(end) {
+                covered = extent.offsets.end;
+                pieces.extend(extent.pieces(piece_bytes));
+            }
+        }
+        Self { offsets: start..end, pieces, has_gap: !missing.is_empty() }
+    }
+}
+
+impl Extent {
+    fn of_run(partition: Key, run: Run) -> Self {
+        let key = RunName { partition, run }.key().into();
+        Self { location: Location { key, range: 0..run.bytes }, offsets: run.first..run.end }
+    }
+
+    /// Returns `None` if the object, which has `size` bytes, ends too early.
+    fn of_slice(directory: &Location, size: u64, slice: &TailSlice) -> Option<Self> {
+        let start = directory.range.end.checked_add(slice.position)?;
+        let end = start.checked_add(slice.bytes).filter(|end| *end <= size)?;
+        let location = Location { key: Arc::clone(&directory.key), range: start..end };
+        Some(Self { location, offsets: slice.first..slice.end })
+    }
+
+    fn pieces(&self, piece_bytes: u64) -> impl Iterator<Item = Piece> {
+        let Location { key, range } = &self.location;
+        range.clone().step_by(piece_bytes as usize).map(move |start| {
+            let end = range.end.min(start + piece_bytes);
+            let location = Location { key: Arc::clone(key), range: start..end };
+            Piece { location, offsets: self.offsets.clone(), is_last: end == range.end }
+        })
+    }
+}
+
+/// Reads the directories of the tails, and returns the slices of these logs. A damaged directory has none.
+pub(super) async fn find_slices(
+    store: &dyn Store,
+    source: &Source,
+    logs: &BTreeMap<Key, &LogBackup>,
+) -> Result<BTreeMap<Key, Vec<Extent>>, RestoreError> {
+    let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.series));
+    let writers = BTreeSet::from_iter(writers.iter().map(|it| (it.chain, it.node)));
+    let mut tails = Vec::from_iter(source.tails.iter().map(|(name, size)| (*name, *size)));
+    tails.retain(|(name, _)| writers.contains(&(name.chain, name.node)));
+    let mut slices = BTreeMap::<Key, Vec<Extent>>::new();
+    for some in tails.chunks(REQUESTS_MAX) {
+        let mut requests = Vec::new();
+        for &(name, size) in some {
+            requests.push(slices_in(store, name, size, logs));
+        }
+        for (partition, slice) in try_join_all(requests).await?.into_iter().flatten() {
+            slices.entry(partition).or_default().push(slice);
+        }
+    }
+    Ok(slices)
+}
+
+async fn slices_in(
+    store: &dyn Store,
+    name: TailName,
+    size: u64,
+    logs: &BTreeMap<Key, &LogBackup>,
+) -> Result<Vec<(Key, Extent)>, RestoreError> {
+    let at = Location { key: name.key().into(), range: 0..u64::from(name.directory_bytes) };
+    let bytes = requests::get(store, &at).await?;
+    let slices =
+        TailDirectory::decode(&bytes).map(|directory| directory.0).unwrap_or_else(|error| {
+            tracing::warn!(tail = %at.key, %error, "cannot read the directory of a tail");
+            Vec::new()
+        });
+    let needed = |slice: &TailSlice| {
+        let log = logs.get(&slice.partition)?;
+        let series = Series { chain: name.chain, node: name.node, number: slice.series };
+        if log.series != Some(series) || slice.end <= log.tail_start {
+            return None;
+        }
+        Some((slice.partition, Extent::of_slice(&at, size, slice)?))
+    };
+    Ok(slices.iter().filter_map(needed).collect())
+}

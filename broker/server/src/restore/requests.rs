@@ -1,0 +1,148 @@
+//! A restore's requests to the store. They are repeated while it is unavailable.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::try_join_all;
+use platform::{Object, Store, StoreError, StoreErrorKind};
+use tokio::sync::Semaphore;
+use tokio::time::sleep;
+
+use super::RestoreError;
+
+/// The number of GETs in flight.
+pub(super) const REQUESTS_MAX: usize = 16;
+
+/// The pauses between attempts double, and add up to half a minute.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+const RETRIES_MAX: u32 = 11;
+
+/// A range of an object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Location {
+    pub(super) key: Arc<str>,
+    pub(super) range: Range<u64>,
+}
+
+impl Location {
+    pub(super) fn bytes(&self) -> u64 {
+        self.range.end - self.range.start
+    }
+}
+
+#[derive(Default)]
+struct Backoff {
+    retries: u32,
+}
+
+impl Backoff {
+    /// Waits for the next attempt, or returns the error if there is none.
+    async fn after(&mut self, error: StoreError) -> Result<(), RestoreError> {
+        if error.kind != StoreErrorKind::Unavailable || self.retries == RETRIES_MAX {
+            return Err(error.into());
+        }
+        sleep(PAUSE_MAX.min(PAUSE_MIN * 2u32.pow(self.retries))).await;
+        self.retries += 1;
+        Ok(())
+    }
+}
+
+pub(super) async fn put(store: &dyn Store, key: &str, bytes: Bytes) -> Result<(), RestoreError> {
+    let mut backoff = Backoff::default();
+    while let Err(error) = store.put(key, vec![bytes.clone()]).await {
+        backoff.after(error).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn list(store: &dyn Store, prefix: &str) -> Result<Vec<Object>, RestoreError> {
+    let mut backoff = Backoff::default();
+    loop {
+        match store.list(prefix).await {
+            Ok(objects) => return Ok(objects),
+            Err(error) => backoff.after(error).await?,
+        }
+    }
+}
+
+/// Reads a whole range, which a listing has shown to exist.
+pub(super) async fn get(store: &dyn Store, at: &Location) -> Result<Bytes, RestoreError> {
+    let mut backoff = Backoff::default();
+    loop {
+        match store.get(&at.key, at.range.clone()).await {
+            Ok(bytes) if bytes.len() as u64 == at.bytes() => return Ok(bytes),
+            Err(error) if error.kind != StoreErrorKind::NotFound => backoff.after(error).await?,
+            _ => {
+                let what = format!("{} was deleted or changed during the restore", at.key);
+                return Err(RestoreError::Incomplete(what));
+            }
+        }
+    }
+}
+
+/// Reads several ranges in parallel. Neighbors share a GET of up to `bytes_max`.
+pub(super) async fn get_all(
+    store: &dyn Store,
+    wanted: &[&Location],
+    bytes_max: u64,
+) -> Result<Vec<Bytes>, RestoreError> {
+    let (turns, mut requests) = (Semaphore::new(REQUESTS_MAX), Vec::new());
+    for group in Group::all(wanted, bytes_max) {
+        requests.push(group.get(store, &turns));
+    }
+    let mut parts = try_join_all(requests).await?.concat();
+    parts.sort_unstable_by_key(|(index, _)| *index);
+    Ok(parts.into_iter().map(|(_, bytes)| bytes).collect())
+}
+
+/// One GET, and the wanted ranges within it, each with its index.
+struct Group {
+    whole: Location,
+    parts: Vec<(usize, Range<u64>)>,
+}
+
+impl Group {
+    fn all(wanted: &[&Location], bytes_max: u64) -> Vec<Self> {
+        let mut sorted = Vec::from_iter(wanted.iter().copied().enumerate());
+        sorted.sort_by_key(|&(_, at)| (&at.key, at.range.start));
+        let mut groups = Vec::<Self>::new();
+        for (index, at) in sorted {
+            let part = (index, at.range.clone());
+            match groups.last_mut().filter(|last| last.reaches(at, bytes_max)) {
+                Some(last) => {
+                    last.whole.range.end = last.whole.range.end.max(at.range.end);
+                    last.parts.push(part);
+                }
+                None => groups.push(Self { whole: at.clone(), parts: vec![part] }),
+            }
+        }
+        groups
+    }
+
+    /// Returns whether it is cheaper to extend this GET than to send another.
+    fn reaches(&self, next: &Location, bytes_max: u64) -> bool {
+        let Location { key, range } = &self.whole;
+        *key == next.key
+            && next.range.start <= range.end + bytes_max / 8
+            && next.range.end <= range.start + bytes_max
+    }
+
+    /// Returns copies of the parts, so that the bytes between them are freed.
+    async fn get(
+        self,
+        store: &dyn Store,
+        turns: &Semaphore,
+    ) -> Result<Vec<(usize, Bytes)>, RestoreError> {
+        let _turn = turns.acquire().await;
+        let bytes = get(store, &self.whole).await?;
+        let first = self.whole.range.start;
+        let copy = |(index, range): (usize, Range<u64>)| {
+            let within = (range.start - first) as usize..(range.end - first) as usize;
+            (index, Bytes::copy_from_slice(&bytes[within]))
+        };
+        Ok(self.parts.into_iter().map(copy).collect())
+    }
+}

@@ -1,0 +1,227 @@
+//! Copies logs from the store in *waves* of a limited size. One wave is fetched while the one before it is written.
+//!
+//! A wave has the pieces of many small logs, so that their slices share GETs. A large log spans several waves.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::join;
+use platform::{Store, Workers};
+use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
+
+use super::plan::{Piece, Plan};
+use super::reader::Reader;
+use super::replica::{Replica, Site, Writer, Written};
+use super::requests::{REQUESTS_MAX, get_all};
+use super::{RestoreError, in_parallel};
+use crate::logs::hosted::Key;
+
+/// A wave has at most this number of logs for each piece that it has room for, even if they are empty.
+const LOGS_PER_PIECE: u64 = 256;
+
+/// A log to read.
+#[derive(Debug)]
+pub(super) struct Task {
+    pub(super) key: Key,
+    pub(super) id: TopicPartition,
+    /// The epoch that no batch exceeds.
+    pub(super) epoch: LeaderEpoch,
+    pub(super) plan: Plan,
+    /// `None` if this node only checks the batches.
+    pub(super) replica: Option<Replica>,
+}
+
+/// A partition that ends earlier than in the backup.
+#[derive(Debug)]
+pub(super) struct Loss {
+    pub(super) end: Offset,
+    pub(super) description: String,
+}
+
+impl Loss {
+    pub(super) fn of_gap(id: &TopicPartition, end: Offset) -> Self {
+        Self::new(id, end, "the object with the next batch is missing or unreadable")
+    }
+
+    fn new(id: &TopicPartition, end: Offset, why: &str) -> Self {
+        Self { end, description: format!("{id} lacks its records from offset {end} on: {why}") }
+    }
+}
+
+/// The result of a task.
+#[derive(Debug)]
+pub(super) struct Copied {
+    pub(super) key: Key,
+    pub(super) written: Option<Written>,
+    pub(super) loss: Option<Loss>,
+}
+
+/// The part of a task in one wave.
+struct Step {
+    task: Arc<Task>,
+    pieces: Range<usize>,
+}
+
+/// The state of a task between two pieces.
+struct Cursor {
+    reader: Reader,
+    writer: Option<Writer>,
+    loss: Option<Loss>,
+}
+
+/// The state of a task after a step.
+enum Advance {
+    Paused(Box<Cursor>),
+    Finished(Box<Copied>),
+}
+
+/// The parameters of the copy.
+pub(super) struct Transfer<'a> {
+    pub(super) store: &'a dyn Store,
+    pub(super) workers: &'a Workers,
+    pub(super) site: &'a Arc<Site>,
+    pub(super) piece_bytes: u64,
+    pub(super) accepts_loss: bool,
+}
+
+impl Transfer<'_> {
+    /// Performs the tasks. After each wave, `report` gets those that it has finished, and its size.
+    pub(super) async fn run(
+        &self,
+        tasks: Vec<Task>,
+        report: &mut (dyn FnMut(Vec<Copied>, u64) + Send),
+    ) -> Result<(), RestoreError> {
+        let mut waves = waves(tasks, self.piece_bytes).into_iter();
+        let mut wave = waves.next().unwrap_or_default();
+        let (mut content, mut paused) = (self.fetch(&wave).await?, None);
+        while !wave.is_empty() {
+            let bytes = content.iter().map(|piece| piece.len() as u64).sum();
+            let next = waves.next().unwrap_or_default();
+            let (written, fetched) =
+                join(self.write(wave, content, paused.take()), self.fetch(&next)).await;
+            let mut finished = Vec::new();
+            for advance in written? {
+                match advance {
+                    Advance::Paused(cursor) => paused = Some(cursor),
+                    Advance::Finished(copied) => finished.push(*copied),
+                }
+            }
+            report(finished, bytes);
+            (wave, content) = (next, fetched?);
+        }
+        Ok(())
+    }
+
+    async fn fetch(&self, wave: &[Step]) -> Result<Vec<Bytes>, RestoreError> {
+        let wanted = Vec::from_iter(wave.iter().flat_map(Step::pieces).map(|it| &it.location));
+        get_all(self.store, &wanted, self.piece_bytes).await
+    }
+
+    /// `paused` is the state of the first task, if the last wave has begun it.
+    async fn write(
+        &self,
+        wave: Vec<Step>,
+        content: Vec<Bytes>,
+        mut paused: Option<Box<Cursor>>,
+    ) -> Result<Vec<Advance>, RestoreError> {
+        let (mut content, mut jobs) = (content.into_iter(), Vec::new());
+        for step in wave {
+            let content = Vec::from_iter(content.by_ref().take(step.pieces.len()));
+            let (site, cursor) = (Arc::clone(self.site), paused.take());
+            let accepts_loss = self.accepts_loss;
+            jobs.push(move || step.perform(&site, cursor, content, accepts_loss));
+        }
+        in_parallel(self.workers, jobs).await
+    }
+}
+
+/// Divides tasks into waves that fill all requests in flight.
+fn waves(tasks: Vec<Task>, piece_bytes: u64) -> Vec<Vec<Step>> {
+    let bytes_max = piece_bytes * REQUESTS_MAX as u64;
+    let (mut waves, mut wave, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for task in tasks.into_iter().map(Arc::new) {
+        let mut first = 0;
+        for (at, piece) in task.plan.pieces.iter().enumerate() {
+            if bytes >= bytes_max {
+                wave.push(Step { task: Arc::clone(&task), pieces: first..at });
+                waves.push(std::mem::take(&mut wave));
+                (first, bytes) = (at, 0);
+            }
+            bytes += piece.location.bytes();
+        }
+        wave.push(Step { pieces: first..task.plan.pieces.len(), task });
+        bytes += piece_bytes / LOGS_PER_PIECE;
+        if bytes >= bytes_max {
+            waves.push(std::mem::take(&mut wave));
+            bytes = 0;
+        }
+    }
+    waves.push(wave);
+    waves
+}
+
+impl Step {
+    fn pieces(&self) -> &[Piece] {
+        &self.task.plan.pieces[self.pieces.clone()]
+    }
+
+    /// Writes the batches in its pieces, up to any damage. Blocks.
+    fn perform(
+        &self,
+        site: &Site,
+        cursor: Option<Box<Cursor>>,
+        content: Vec<Bytes>,
+        accepts_loss: bool,
+    ) -> Result<Advance, RestoreError> {
+        let task = &*self.task;
+        let mut cursor = match cursor {
+            Some(cursor) => cursor,
+            None => Box::new(Cursor::new(site, task)?),
+        };
+        for (piece, bytes) in self.pieces().iter().zip(content) {
+            if cursor.loss.is_none() {
+                cursor.copy(site, task, piece, bytes)?;
+            }
+        }
+        if let Some(loss) = cursor.loss.as_ref().filter(|_| !accepts_loss) {
+            return Err(RestoreError::Incomplete(loss.description.clone()));
+        }
+        match self.pieces.end < task.plan.pieces.len() {
+            true => Ok(Advance::Paused(cursor)),
+            false => Ok(Advance::Finished(Box::new(cursor.finish(site, task)?))),
+        }
+    }
+}
+
+impl Cursor {
+    fn new(site: &Site, task: &Task) -> Result<Self, RestoreError> {
+        let offsets = task.plan.offsets.clone();
+        let writer = task.replica.as_ref().map(|it| Writer::create(site, it, offsets.start));
+        let writer = writer.transpose()?;
+        Ok(Self { reader: Reader::new(offsets, task.epoch), writer, loss: None })
+    }
+
+    fn copy(
+        &mut self,
+        site: &Site,
+        task: &Task,
+        piece: &Piece,
+        bytes: Bytes,
+    ) -> Result<(), RestoreError> {
+        let mut batches = Vec::new();
+        if let Err(why) = self.reader.read(piece, bytes, &mut batches) {
+            let why = format!("{} is damaged ({why})", piece.location.key);
+            self.loss = Some(Loss::new(&task.id, self.reader.end(), &why));
+        }
+        self.writer.as_mut().map_or(Ok(()), |writer| writer.append(site, &batches))
+    }
+
+    fn finish(self, site: &Site, task: &Task) -> Result<Copied, RestoreError> {
+        let Self { reader, writer, loss } = self;
+        let loss = loss.or_else(|| task.plan.has_gap.then(|| Loss::of_gap(&task.id, reader.end())));
+        let end = loss.as_ref().map_or(task.plan.offsets.end, |loss| loss.end);
+        let written = writer.map(|writer| writer.finish(site, end)).transpose()?;
+        Ok(Copied { key: task.key, written, loss })
+    }
+}
