@@ -18,6 +18,14 @@ pub struct Cluster {
     _dir: TempDir,
 }
 
+/// The nodes of a cluster that has not started yet.
+#[derive(Debug)]
+pub struct NewCluster {
+    /// Their settings, ordered by `node.id`.
+    pub nodes: Vec<Properties>,
+    dir: TempDir,
+}
+
 impl Cluster {
     /// Starts this many brokers, each with a replica of every partition. Returns when all of them are serving.
     pub fn start(count: usize) -> Result<Self> {
@@ -26,7 +34,7 @@ impl Cluster {
 
     /// Like [`Cluster::start`], with settings changed for each `node.id`.
     pub fn start_with(count: usize, change: impl Fn(usize, &mut Properties)) -> Result<Self> {
-        Self::founded(count, change, Sapwood::start_from)
+        NewCluster::of(count, change)?.start()
     }
 
     /// Like [`Cluster::start_with`], with an environment for each `node.id`.
@@ -35,7 +43,7 @@ impl Cluster {
         environment: impl Fn(usize) -> Environment + Sync,
         change: impl Fn(usize, &mut Properties),
     ) -> Result<Self> {
-        Self::founded(count, change, |properties| {
+        NewCluster::of(count, change)?.start_each(|properties| {
             let id = properties.get("node.id").parse().context("invalid node.id")?;
             Sapwood::start_from_in(properties, environment(id))
         })
@@ -43,45 +51,8 @@ impl Cluster {
 
     /// Like [`Cluster::start`], with the binary of another release.
     pub fn of_release(count: usize, binary: &Path) -> Result<Self> {
-        Self::founded(count, |_, _| (), |properties| Sapwood::of_release(properties, binary))
-    }
-
-    fn founded(
-        count: usize,
-        change: impl Fn(usize, &mut Properties),
-        start: impl Fn(Properties) -> Result<Sapwood> + Sync,
-    ) -> Result<Self> {
-        let dir = TempDir::new().context("a directory for the brokers")?;
-        let controllers: Vec<u16> = (0..count).map(|_| free_port()).collect();
-        let voter = |(id, port): (usize, &u16)| format!("{id}@127.0.0.1:{port}");
-        let voters: Vec<String> = (1..).zip(&controllers).map(voter).collect();
-        let properties = (1..).zip(&controllers).map(|(id, controller)| {
-            let home = dir.path().join(format!("broker-{id}"));
-            std::fs::create_dir(&home).context("a directory for a broker")?;
-            let mut properties = Properties::alone(&home);
-            let clients = format!("PLAINTEXT://{}", properties.address());
-            properties
-                .set("node.id", &id.to_string())
-                .set("listeners", &format!("{clients},CONTROLLER://127.0.0.1:{controller}"))
-                .set("controller.quorum.bootstrap.servers", "")
-                .set("controller.quorum.voters", &voters.join(","))
-                .set("default.replication.factor", &count.to_string())
-                .set("offsets.topic.replication.factor", &count.to_string())
-                .set("min.insync.replicas", &(count / 2 + 1).to_string());
-            change(id, &mut properties);
-            Ok(properties)
-        });
-        let properties = properties.collect::<Result<Vec<_>>>()?;
-        // Start them in parallel: none of them is ready until a majority is running.
-        let brokers = std::thread::scope(|scope| {
-            let start = |properties| scope.spawn(|| start(properties));
-            let starting: Vec<_> = properties.into_iter().map(start).collect();
-            let joined = starting.into_iter().map(|thread| {
-                thread.join().unwrap_or_else(|_| Err(anyhow!("a broker's thread panicked")))
-            });
-            joined.collect::<Result<Vec<_>>>()
-        })?;
-        Ok(Self { brokers, controllers: Vec::new(), known: String::new(), _dir: dir })
+        NewCluster::of(count, |_, _| ())?
+            .start_each(|properties| Sapwood::of_release(properties, binary))
     }
 
     fn empty() -> Result<Self> {
@@ -150,5 +121,52 @@ impl Cluster {
     pub fn bootstrap(&self) -> String {
         let addresses = self.brokers.iter().map(|broker| broker.address().to_string());
         addresses.collect::<Vec<_>>().join(",")
+    }
+}
+
+impl NewCluster {
+    /// Configures this many brokers as [`Cluster::start_with`] does.
+    pub fn of(count: usize, change: impl Fn(usize, &mut Properties)) -> Result<Self> {
+        let dir = TempDir::new().context("a directory for the brokers")?;
+        let controllers: Vec<u16> = (0..count).map(|_| free_port()).collect();
+        let voter = |(id, port): (usize, &u16)| format!("{id}@127.0.0.1:{port}");
+        let voters: Vec<String> = (1..).zip(&controllers).map(voter).collect();
+        let properties = (1..).zip(&controllers).map(|(id, controller)| {
+            let home = dir.path().join(format!("broker-{id}"));
+            std::fs::create_dir(&home).context("a directory for a broker")?;
+            let mut properties = Properties::alone(&home);
+            let clients = format!("PLAINTEXT://{}", properties.address());
+            properties
+                .set("node.id", &id.to_string())
+                .set("listeners", &format!("{clients},CONTROLLER://127.0.0.1:{controller}"))
+                .set("controller.quorum.bootstrap.servers", "")
+                .set("controller.quorum.voters", &voters.join(","))
+                .set("default.replication.factor", &count.to_string())
+                .set("offsets.topic.replication.factor", &count.to_string())
+                .set("min.insync.replicas", &(count / 2 + 1).to_string());
+            change(id, &mut properties);
+            Ok(properties)
+        });
+        let nodes = properties.collect::<Result<Vec<_>>>()?;
+        Ok(Self { nodes, dir })
+    }
+
+    /// Starts the brokers. Returns when all of them are serving.
+    pub fn start(self) -> Result<Cluster> {
+        self.start_each(Sapwood::start_from)
+    }
+
+    fn start_each(self, start: impl Fn(Properties) -> Result<Sapwood> + Sync) -> Result<Cluster> {
+        let Self { nodes, dir } = self;
+        // Start them in parallel: none of them is ready until a majority is running.
+        let brokers = std::thread::scope(|scope| {
+            let start = |properties| scope.spawn(|| start(properties));
+            let starting: Vec<_> = nodes.into_iter().map(start).collect();
+            let joined = starting.into_iter().map(|thread| {
+                thread.join().unwrap_or_else(|_| Err(anyhow!("a broker's thread panicked")))
+            });
+            joined.collect::<Result<Vec<_>>>()
+        })?;
+        Ok(Cluster { brokers, controllers: Vec::new(), known: String::new(), _dir: dir })
     }
 }

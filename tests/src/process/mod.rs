@@ -26,7 +26,7 @@ pub mod wait;
 pub use access_log::{AccessLog, Line};
 pub use cgroup::Cgroup;
 pub use child::{Child, ran, run};
-pub use cluster::Cluster;
+pub use cluster::{Cluster, NewCluster};
 pub use numbers::{committed_numbers, has_each_number_once, write_numbers};
 pub use output::{CmdOutput, run_sapwood, sapwood_command};
 pub use paths::{target_dir, workspace};

@@ -30,6 +30,7 @@ mod prometheus;
 mod python;
 mod releases;
 mod responses;
+mod restores;
 mod rust;
 mod security;
 mod share_groups;

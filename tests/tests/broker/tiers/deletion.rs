@@ -3,8 +3,9 @@
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
 use sapwood_tests::process::wait;
+use storage::remote::TailName;
 
-use super::{END, HISTORY, Tiered, await_runs};
+use super::{END, HISTORY, LIMIT, Tiered, await_runs};
 
 #[tokio::test]
 async fn a_trim_inside_a_run_survives_a_crash() {
@@ -58,6 +59,9 @@ async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
     tiered.log.assert_has(0..END).await;
     tiered.log.run("topic delete logs --purge -y");
     await_runs(&folder, &[]);
+    let has_no_tail =
+        || folder.keys().iter().all(|key| TailName::parse(key).is_none()).then_some(());
+    wait::until("the sweep", LIMIT, has_no_tail).expect("no record is left");
 }
 
 #[tokio::test]

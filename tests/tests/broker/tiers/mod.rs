@@ -9,12 +9,13 @@ mod reading;
 mod reports;
 mod requests;
 mod restore_command;
+mod restores;
 mod settings;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::{Folder, await_backup};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
 use storage::remote::Run;
@@ -69,11 +70,15 @@ impl Tiered {
         samples.get(&format!("sapwood_remote_{name}")).expect(name) as u64
     }
 
-    /// Waits until the broker has had several chances to sweep. Each takes at most three listings.
+    /// Waits until the broker has had several chances to sweep. Each takes at most five listings, with its backup.
     fn await_sweeps(&self) {
-        let wanted = self.metric("list_requests_total") + 12;
+        let wanted = self.metric("list_requests_total") + 20;
         let have_passed = || (self.metric("list_requests_total") >= wanted).then_some(());
         wait::until("four sweeps", LIMIT, have_passed).expect("the broker lists the store");
+    }
+
+    fn await_backup(&self) {
+        await_backup(self.broker.address());
     }
 
     fn crash_and_restart(&mut self) {

@@ -1,8 +1,11 @@
 //! Each request to a store has a price, so their number for a known load must not grow.
 
+use client::producer::Record;
 use sapwood_tests::fixtures::tiers::Folder;
 use sapwood_tests::process::wait;
+use sapwood_tests::test_client::partitions_of;
 
+use super::log::Log;
 use super::{HISTORY, LIMIT, Tiered};
 
 /// A run ends with the batch that fills it, which is the ninth.
@@ -17,8 +20,7 @@ fn requests(tiered: &Tiered) -> [u64; 4] {
 
 /// Checks the requests since the last check.
 #[track_caller]
-fn assert_at_most(limits: [u64; 4], tiered: &Tiered, counted: &mut [u64; 4]) {
-    let now = requests(tiered);
+fn assert_at_most(limits: [u64; 4], now: [u64; 4], counted: &mut [u64; 4]) {
     let new: [u64; 4] = std::array::from_fn(|kind| now[kind] - counted[kind]);
     assert!(new.iter().zip(limits).all(|(new, limit)| *new <= limit), "{new:?} exceeds {limits:?}");
     *counted = now;
@@ -32,27 +34,66 @@ async fn a_run_costs_one_put_and_two_gets_and_an_idle_partition_nothing() {
             .set("remote.backup.interval.ms", "3600000")
             .set("remote.sweep.interval.ms", CENTURY_MS);
     });
-    let is_ready = || (tiered.metric("store_unconfirmed") == 0).then_some(());
-    wait::until("the first backup", LIMIT, is_ready).expect("the store is confirmed");
+    // An empty backup announces the cluster, and a consistent one follows.
+    let is_ready = || (requests(&tiered)[0] == 2 && folder.backups().len() == 1).then_some(());
+    wait::until("the first backups", LIMIT, is_ready).expect("the store is confirmed");
     let (log, mut counted) = (&tiered.log, requests(&tiered));
 
     // Each step allows for the periodic listing of the backups.
     log.run("topic create idle -p 20 -c remote.storage.enable=true -c local.retention.ms=1");
     log.create_with_history("-p 1");
-    assert_at_most([RUNS, 0, 1, 0], &tiered, &mut counted);
+    assert_at_most([RUNS, 0, 1, 0], requests(&tiered), &mut counted);
     let runs = folder.runs();
-    assert_eq!((runs.len() as u64, folder.keys().len() as u64), (RUNS, RUNS + 1));
+    assert_eq!((runs.len() as u64, folder.keys().len() as u64), (RUNS, RUNS + 2));
     let batch_bytes: u64 = runs.iter().map(|run| run.bytes).sum();
     let written = tiered.metric("copy_bytes_total");
     assert!(written < batch_bytes + batch_bytes / 50, "{written} bytes for {batch_bytes}");
 
     // One GET reads the index, and one the batches.
     log.assert_has(0..HISTORY).await;
-    assert_at_most([0, 2 * RUNS, 1, 0], &tiered, &mut counted);
+    assert_at_most([0, 2 * RUNS, 1, 0], requests(&tiered), &mut counted);
     let read = tiered.metric("fetch_bytes_total");
     assert!((batch_bytes..=written).contains(&read), "{read} bytes of {written}");
 
     // The cache serves the next reader.
     log.assert_has(0..HISTORY).await;
-    assert_at_most([0, 0, 1, 0], &tiered, &mut counted);
+    assert_at_most([0, 0, 1, 0], requests(&tiered), &mut counted);
+}
+
+#[tokio::test]
+async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluster_only_lists() {
+    const PARTITIONS: i32 = 100;
+    const INTERVAL_MS: u64 = 200;
+    let folder = Folder::create();
+    let tiered = Tiered::start_with(&folder, |properties| {
+        properties
+            .set("remote.backup.interval.ms", &INTERVAL_MS.to_string())
+            .set("remote.backup.keep.ms", "3600000")
+            .set("remote.sweep.interval.ms", CENTURY_MS);
+    });
+    // Returns the last round, once its backup has been written and older ones have expired.
+    let settle = || {
+        (0..3).for_each(|_| tiered.await_backup());
+        folder.backups().last().expect("a backup").round
+    };
+    tiered.log.create(&format!("-p {PARTITIONS}"));
+    let mut round = settle();
+
+    for partitions in [1, PARTITIONS, 0] {
+        let (began, mut counted) = (wait::now(), requests(&tiered));
+        let records = partitions_of(&Log::topic(), partitions)
+            .map(|of| Record::new(of.topic, "x").partition(of.partition));
+        if partitions > 0 {
+            tiered.log.client().write(records).await.expect("the records are acknowledged");
+        }
+        let before = std::mem::replace(&mut round, settle());
+        let backups = round - before;
+        assert!(backups < 50 && (backups == 0) == (partitions == 0), "{backups} backups");
+
+        // Each interval lists the backups. A backup writes a tail and itself, lists the tails, and lets an older one expire.
+        let now = requests(&tiered);
+        let intervals = began.elapsed().as_millis() as u64 / INTERVAL_MS + 2;
+        assert_at_most([2 * backups, 0, backups + intervals, backups], now, &mut counted);
+    }
+    assert!(folder.keys().iter().any(|key| key.starts_with("tails/")) && folder.runs().is_empty());
 }

@@ -1,0 +1,80 @@
+//! Several clusters in one store: a rehearsal, an old cluster that returns, and a second restore.
+
+use sapwood_tests::fixtures::restores::{restore, try_restore};
+use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
+
+use super::{assert_unchanged, files};
+use crate::tiers::{END, HISTORY, Tiered, await_runs};
+
+#[tokio::test]
+async fn a_rehearsal_changes_no_byte_of_the_store() {
+    let folder = Folder::create();
+    Tiered::with_tail(&folder).lose();
+    let before = files(&folder.root());
+    let mut rehearsal = Tiered::start_with(&folder, |properties| {
+        restore(properties.set("remote.store.read.only", "true"), "");
+    });
+    let log = &rehearsal.log;
+    log.assert_has(0..END).await;
+
+    // Any other cluster would now upload and delete.
+    log.write(END..2 * HISTORY);
+    log.run("topic alter logs -c local.retention.ms=1");
+    log.run("topic trim logs -o 2000 -y");
+    log.await_offset(EARLIEST, 2_000);
+    log.await_retention().await;
+    log.assert_has(2_000..2 * HISTORY).await;
+    log.run("topic delete logs --purge -y");
+    rehearsal.broker.stop().expect("the broker stops");
+    assert_unchanged(&folder.root(), &before);
+}
+
+#[tokio::test]
+async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_claim() {
+    let folder = Folder::create();
+    let mut old = Tiered::with_tail(&folder);
+    old.await_backup();
+    old.broker.kill();
+    let runs = folder.runs();
+    let (new, _) = Tiered::restored(&folder, "");
+    old.broker.restart().expect("the old broker returns");
+
+    // After the second trim, neither cluster needs the first runs. But neither can know that.
+    let start = runs[8].first.get();
+    for (trimming, other, others_start) in [(&old, &new, 0), (&new, &old, start)] {
+        trimming.log.await_offset(LATEST, END);
+        trimming.log.run(&format!("topic trim logs -o {start} -y"));
+        trimming.await_backup();
+        trimming.await_sweeps();
+        assert!(trimming.metric("foreign_backups") > 0);
+        assert_eq!(folder.runs(), runs);
+        other.log.assert_has(others_start..END).await;
+    }
+
+    drop(old);
+    new.log.run("cluster backups claim -y");
+    await_runs(&folder, &runs[8..]);
+    new.log.assert_has(start..END).await;
+}
+
+#[tokio::test]
+async fn a_restored_cluster_is_restored_again_with_the_records_of_both() {
+    let folder = Folder::create();
+    Tiered::with_tail(&folder).lose();
+    let (second, report) = Tiered::restored(&folder, "");
+    second.log.await_offset(LATEST, END);
+    second.log.write(END..2 * HISTORY);
+    second.log.run("topic alter logs -c local.retention.ms=1");
+    second.log.await_offset(EARLIEST_LOCAL, 2 * HISTORY);
+    second.log.run("topic alter logs -c local.retention.ms=1h");
+    second.log.write(2 * HISTORY..HISTORY + END);
+    second.lose();
+
+    let id = report["cluster_id"].as_str().expect("an id");
+    let third = Tiered::start_with(&folder, |properties| {
+        let refusal = try_restore(properties, "");
+        assert!(refusal.code == Some(2) && refusal.err.contains(id), "{refusal:?}");
+        restore(properties, &format!("--from={id}"));
+    });
+    third.log.assert_has(0..HISTORY + END).await;
+}
