@@ -494,8 +494,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The newest backup is {{ $value | humanizeDuration }} old
-          description: The object store may be unreachable, or refuse writes. The log of the live broker with the lowest id has the reason.
+          summary: The newest consistent backup is {{ $value | humanizeDuration }} old
+          description: The object store may refuse writes, or a partition may have no leader or be behind. The log of the live broker with the lowest id has the reason.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodbackupold{{ end }}'
 
       - alert: SapwoodStoreUnconfirmed

@@ -76,7 +76,7 @@ fn of_late_backup(state: &StoreState) -> Option<Warning> {
     let age = SignedDuration::from_secs(state.backup_age_ms.filter(|ms| *ms > age_max)? / 1000);
     Some(Warning::new(
         "backups",
-        format!("the newest backup is {age:#} old"),
+        format!("the newest consistent backup is {age:#} old"),
         "read the log of the live broker with the lowest id, which takes the backups",
     ))
 }

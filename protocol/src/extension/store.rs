@@ -44,7 +44,7 @@ messages! {
         is_confirmed: bool,
         /// The number of backups that other clusters have written.
         foreign_backups: i64,
-        /// The age of the newest backup, if this broker takes the backups.
+        /// The age of the newest consistent backup, if this broker takes the backups.
         backup_age_ms: Option<i64>,
         /// The time between two backups.
         backup_interval_ms: i64,

@@ -12,6 +12,8 @@ pub enum Handling {
     Runs(String),
     /// It runs only with the soak tests. Holds the words after `run slow:`.
     RunsSlowly(String),
+    /// It needs brokers of its own, so the test of its page runs it. Holds the name after `step:`.
+    Step(String),
     /// It is not run, for this reason.
     NotRun(String),
 }
@@ -85,6 +87,8 @@ fn handling(language: &str, words: &[&str]) -> Result<(Handling, Vec<String>)> {
         Handling::Runs(how.to_owned())
     } else if let Some(how) = behind("run slow:") {
         Handling::RunsSlowly(how.to_owned())
+    } else if let Some(name) = behind("step:") {
+        Handling::Step(name.to_owned())
     } else if let Some(why) = behind("not run:") {
         Handling::NotRun(why.to_owned())
     } else {

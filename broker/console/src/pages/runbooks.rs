@@ -63,6 +63,6 @@ mod tests {
             "<h3 id=\"down\">Down</h3><p><a href=\"#b\">a</a> \
              <code>c</code> <small>(docs/d.md)</small> &lt;e&gt;</p>\n"
         );
-        assert_eq!(path_in_repository("disks.md#backups"), "docs/operating/disks.md#backups");
+        assert_eq!(path_in_repository("disks.md#files"), "docs/operating/disks.md#files");
     }
 }

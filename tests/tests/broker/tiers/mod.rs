@@ -4,6 +4,7 @@ mod compacted;
 mod deletion;
 mod faults;
 mod features;
+mod guide;
 mod log;
 mod reading;
 mod reports;

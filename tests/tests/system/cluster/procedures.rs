@@ -26,81 +26,6 @@ async fn fill(cluster: &Cluster) -> (TestClient, TopicName) {
     (client, topic)
 }
 
-fn stop_and_back_up(broker: &mut Sapwood) {
-    let dir = broker.properties().log_dir();
-    broker.stop().expect("a clean shutdown");
-    copy(&dir, &dir.with_extension("backup"));
-}
-
-fn stop_and_restore(broker: &mut Sapwood) {
-    let dir = broker.properties().log_dir();
-    broker.stop().expect("a clean shutdown");
-    fs::remove_dir_all(&dir).expect("remove the disk's data");
-    copy(&dir.with_extension("backup"), &dir);
-}
-
-fn start_all(cluster: &mut Cluster) {
-    std::thread::scope(|scope| {
-        for broker in &mut cluster.brokers {
-            scope.spawn(|| broker.restart().expect("the broker starts"));
-        }
-    });
-}
-
-/// Restores all nodes. Returns a new client: existing clients have cached leader epochs that are newer than the backups.
-fn restore_all(cluster: &mut Cluster) -> TestClient {
-    for broker in &mut cluster.brokers {
-        stop_and_restore(broker);
-        // Ignore errors: the `confirmed` file does not exist on every node.
-        let _ =
-            fs::remove_file(broker.properties().log_dir().join("__cluster_metadata-0/confirmed"));
-    }
-    start_all(cluster);
-    TestClient::to(cluster.brokers[0].address())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_single_broker_is_restored_from_its_backup() {
-    let mut broker = Sapwood::start().expect("a broker");
-    let client = TestClient::to(broker.address());
-    let topic = create(&client, 1, &[1], 1).await;
-    write(&client, &topic, 1, 0..100).await;
-    stop_and_back_up(&mut broker);
-    broker.restart().expect("the broker restarts");
-    write(&client, &topic, 1, 100..200).await;
-    stop_and_restore(&mut broker);
-    broker.restart().expect("the broker starts on its backup");
-    assert_eq!(count(&TestClient::to(broker.address()), &topic, 1).await, 100);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: backs up and restores three brokers"]
-async fn a_cluster_is_restored_from_simultaneous_backups() {
-    let mut cluster = Cluster::start(3).expect("three brokers");
-    let (client, topic) = fill(&cluster).await;
-    cluster.brokers.iter_mut().for_each(stop_and_back_up);
-    start_all(&mut cluster);
-    write(&client, &topic, PARTITIONS, 100..200).await;
-    let client = restore_all(&mut cluster);
-    until(&client, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
-    assert_eq!(count(&client, &topic, PARTITIONS).await, 100);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_is_restored_from_backups_that_were_made_one_after_the_other() {
-    let mut cluster = Cluster::start(3).expect("three brokers");
-    let (client, topic) = fill(&cluster).await;
-    for broker in &mut cluster.brokers {
-        stop_and_back_up(broker);
-        broker.restart().expect("the broker restarts");
-        until(&client, &topic, |_, isr| isr.len() == 3).await;
-    }
-    let client = restore_all(&mut cluster);
-    succeeds_in_time(&cluster, &["topic", "elect", &topic, "--unclean", "--yes"]);
-    until(&client, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
-    assert_eq!(count(&client, &topic, PARTITIONS).await, 100);
-}
-
 /// The moved directory holds the only replica. If that replica counted as lost, the partition would have no leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moved_data_directory_keeps_its_replicas() {
@@ -109,8 +34,10 @@ async fn a_moved_data_directory_keeps_its_replicas() {
     let topic = create(&client, 1, &[2], 1).await;
     write(&client, &topic, 1, 0..100).await;
     let broker = &mut cluster.brokers[1];
-    stop_and_back_up(broker);
-    let moved = broker.properties().log_dir().with_extension("backup").display().to_string();
+    broker.stop().expect("a clean shutdown");
+    let dir = broker.properties().log_dir();
+    copy(&dir, &dir.with_extension("moved"));
+    let moved = dir.with_extension("moved").display().to_string();
     let verified = CmdOutput::by_sapwood(&["log", "verify", &moved]).expect("sapwood runs");
     assert_eq!(verified.code, Some(0), "{verified:?}");
     broker.configure(|properties| {
