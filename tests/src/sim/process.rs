@@ -15,6 +15,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use server::Broker;
 use server::lifecycle::{Node, OpenedNode, StartError, StreamListener};
+use server::restore::{self, Outcome, Progress, Request, RestoreError};
 use storage::disk::{FolderCopy, MemDisk};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -101,6 +102,15 @@ impl Process {
             Ok(Err(_)) | Err(_) => {}
         }
         false
+    }
+
+    /// Restores a backup on its disks, in a process of its own.
+    pub(super) async fn restore(&mut self, request: &Request) -> Result<Outcome, RestoreError> {
+        self.lives += 1;
+        let (platform, settings) = (self.platform(), self.settings());
+        let mut ignore = |_: Progress| {};
+        Box::pin(restore::run(&platform.disk, &platform, settings.broker(), request, &mut ignore))
+            .await
     }
 
     async fn boot(&self) -> Result<Node, StartError> {

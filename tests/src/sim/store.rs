@@ -1,18 +1,20 @@
-//! The object store: one bucket that all nodes of a cluster share, and the ways in which it fails.
+//! The object store: one bucket that all nodes share, and the ways in which it fails.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use engine::metadata::backup::BACKUPS_PREFIX;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use platform::{Object, Store, StoreError, StoreErrorKind};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use storage::disk::MemDisk;
+use storage::remote::RUNS_PREFIX;
 use tokio::time::{Instant, sleep};
 
 use super::history::{Event, History};
@@ -28,9 +30,11 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 type Objects = BTreeMap<String, Bytes>;
 
-/// A bucket. Clones share their state.
+/// A bucket, as one cluster uses it. Clones share their state.
 #[derive(Clone)]
 pub(super) struct Bucket {
+    /// The number of that cluster, from 1.
+    user: u32,
     history: History,
     state: Arc<Mutex<State>>,
 }
@@ -39,10 +43,44 @@ struct State {
     objects: Objects,
     /// The first content that was sent for each key, whether or not it has arrived.
     sent: Objects,
+    /// The same, in the order in which they were sent.
+    uploads: Vec<Upload>,
+    /// The users that have sent a PUT or a DELETE.
+    writers: BTreeSet<u32>,
+    closed: Option<Closed>,
     rng: SmallRng,
     /// The last fault, and its end.
     fault: Option<(StoreFault, Instant)>,
     requests: BTreeMap<&'static str, u32>,
+}
+
+/// An object that was sent to the store.
+#[derive(Clone, Debug)]
+pub(super) struct Upload {
+    pub(super) key: String,
+    pub(super) content: Bytes,
+    pub(super) user: u32,
+    /// The last two times at which its process had begun to list the backups, the later one first.
+    pub(super) listed_at: [Option<Instant>; 2],
+}
+
+/// A kind of requests that can be held up before they take effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Gate {
+    /// The listing of all runs, with which a sweep begins.
+    ListingOfRuns,
+    /// The PUT of a backup.
+    Backup,
+}
+
+/// A gate that is closed for one user.
+struct Closed {
+    gate: Gate,
+    user: u32,
+    /// The number of requests that it lets through first.
+    spared: u32,
+    /// The number of requests that have reached it.
+    met: u32,
 }
 
 /// A fault of the store.
@@ -83,16 +121,28 @@ impl Bucket {
         let state = State {
             objects: Objects::new(),
             sent: Objects::new(),
+            uploads: Vec::new(),
+            writers: BTreeSet::new(),
+            closed: None,
             rng: SmallRng::seed_from_u64(seed.rotate_left(32)),
             fault: None,
             requests: BTreeMap::new(),
         };
-        Self { history, state: Arc::new(Mutex::new(state)) }
+        Self { user: 1, history, state: Arc::new(Mutex::new(state)) }
+    }
+
+    /// Returns the same bucket for another cluster.
+    pub(super) fn for_next_user(&self) -> Self {
+        Self { user: self.user + 1, ..self.clone() }
+    }
+
+    pub(super) fn user(&self) -> u32 {
+        self.user
     }
 
     /// Returns the store as the process with this life of a disk sees it, until that process ends.
     pub(super) fn store_of(&self, life: MemDisk) -> Arc<dyn Store> {
-        Arc::new(Access { bucket: self.clone(), life })
+        Arc::new(Access { bucket: self.clone(), life, listed_at: Mutex::default() })
     }
 
     /// Begins a fault, which replaces the current one.
@@ -105,6 +155,37 @@ impl Bucket {
     pub(super) fn heal(&self) {
         self.history.note(Event::Struck("the store is healthy".into()));
         self.state.lock().fault = None;
+    }
+
+    /// Holds up this user's requests of one kind, except the first `spared` ones.
+    pub(super) fn close(&self, gate: Gate, spared: u32) {
+        self.history.note(Event::Struck(format!("the store holds up {gate:?}")));
+        self.state.lock().closed = Some(Closed { gate, user: self.user, spared, met: 0 });
+    }
+
+    /// Lets the requests that are held up continue.
+    pub(super) fn open(&self) {
+        self.history.note(Event::Struck("the store holds up nothing".into()));
+        self.state.lock().closed = None;
+    }
+
+    pub(super) fn holds_a_request(&self) -> bool {
+        self.state.lock().closed.as_ref().is_some_and(|it| it.met > it.spared)
+    }
+
+    /// Returns whether an object really is there.
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.state.lock().objects.contains_key(key)
+    }
+
+    /// Returns the objects that all users have sent, except the first `skipped` ones.
+    pub(super) fn uploads_from(&self, skipped: usize) -> Vec<Upload> {
+        self.state.lock().uploads[skipped..].to_vec()
+    }
+
+    /// Returns whether this user has sent a PUT or a DELETE.
+    pub(super) fn has_requested_changes(&self) -> bool {
+        self.state.lock().writers.contains(&self.user)
     }
 
     /// Returns the objects that really are below a prefix, whatever the brokers see.
@@ -123,9 +204,26 @@ impl Bucket {
         use StoreFault::{Late, LosesResponses, Overloaded};
         let mut state = self.state.lock();
         *state.requests.entry(kind).or_default() += 1;
+        if matches!(kind, PUT | DELETE) {
+            state.writers.insert(self.user);
+        }
         let (fault, _) = state.fault.filter(|(_, end)| Instant::now() < *end)?;
         let is_spared = matches!(fault, Overloaded | LosesResponses | Late) && state.rng.random();
         (!is_spared).then_some(fault)
+    }
+
+    /// Notes that a request has reached its gate, and returns whether it must wait there.
+    fn is_held_up(&self, kind: &str, key: &str) -> bool {
+        let gate = match kind {
+            LIST if key == RUNS_PREFIX => Gate::ListingOfRuns,
+            PUT if key.starts_with(BACKUPS_PREFIX) => Gate::Backup,
+            _ => return false,
+        };
+        let mut state = self.state.lock();
+        let closed = state.closed.as_mut().filter(|it| (it.gate, it.user) == (gate, self.user));
+        let Some(closed) = closed else { return false };
+        closed.met += 1;
+        closed.met > closed.spared
     }
 
     async fn delay(&self, most: Duration) {
@@ -150,10 +248,14 @@ impl fmt::Debug for Bucket {
 struct Access {
     bucket: Bucket,
     life: MemDisk,
+    /// The beginnings of its last two listings of the backups.
+    listed_at: Mutex<[Option<Instant>; 2]>,
 }
 
 const GET: &str = "GET requests";
 const PUT: &str = "PUT requests";
+const LIST: &str = "LIST requests";
+const DELETE: &str = "DELETE requests";
 
 impl Access {
     /// Carries out a request. One that was sent before its process ended still takes effect.
@@ -167,6 +269,11 @@ impl Access {
         if !self.life.is_powered() {
             sleep(LATENCY_MAX).await;
             return Err(error(Unavailable, "this process has ended"));
+        }
+        if bucket.is_held_up(kind, key) {
+            while bucket.holds_a_request() {
+                sleep(LATENCY_MAX).await;
+            }
         }
         let fault = bucket.admit(kind);
         let latency = if fault == Some(StoreFault::Slow) { SLOW_LATENCY_MAX } else { LATENCY_MAX };
@@ -193,7 +300,7 @@ impl Access {
                 bucket.delay(TIMEOUT).await;
                 Err(error(Unavailable, "the store does not respond"))
             }
-            Some(StoreFault::Unmounted) if kind != PUT && key.starts_with("backups/") => {
+            Some(StoreFault::Unmounted) if kind != PUT && key.starts_with(BACKUPS_PREFIX) => {
                 effect(&mut Objects::new())
             }
             Some(StoreFault::Unmounted) => Err(error(Refused, "the folder has no backup")),
@@ -207,6 +314,15 @@ impl Store for Access {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
         let (owned, content) = (key.to_owned(), Bytes::from(parts.concat()));
         let mut state = self.bucket.state.lock();
+        if !state.sent.contains_key(key) {
+            let (user, listed_at) = (self.bucket.user, *self.listed_at.lock());
+            state.uploads.push(Upload {
+                key: owned.clone(),
+                content: content.clone(),
+                user,
+                listed_at,
+            });
+        }
         if *state.sent.entry(owned.clone()).or_insert_with(|| content.clone()) != content {
             self.bucket.history.note(Event::Broken(format!("{key} stands for two contents")));
         }
@@ -233,7 +349,11 @@ impl Store for Access {
 
     fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
         let owned = prefix.to_owned();
-        Box::pin(self.request(("LIST requests", prefix), move |objects| {
+        if prefix == BACKUPS_PREFIX {
+            let mut listed_at = self.listed_at.lock();
+            *listed_at = [Some(Instant::now()), listed_at[0]];
+        }
+        Box::pin(self.request((LIST, prefix), move |objects| {
             let mut listed: Vec<_> = below(objects, &owned)
                 .map(|(key, content)| Object { key: key.clone(), bytes: content.len() as u64 })
                 .collect();
@@ -245,7 +365,7 @@ impl Store for Access {
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {
         let owned = key.to_owned();
-        Box::pin(self.request(("DELETE requests", key), move |objects| {
+        Box::pin(self.request((DELETE, key), move |objects| {
             objects.remove(&owned);
             Ok(())
         }))

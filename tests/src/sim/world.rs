@@ -44,12 +44,15 @@ pub(super) struct World {
 impl World {
     /// Creates an empty world. Must be called in the run's Tokio runtime, whose clock stands still between events.
     pub(super) fn new(seed: u64, shape: Shape) -> Self {
+        Self::with_history(seed, shape, History::begin())
+    }
+
+    fn with_history(seed: u64, shape: Shape, history: History) -> Self {
         let disk = || {
             let disk = MemDisk::new();
             shape.dirs().for_each(|dir| disk.mount(&dir));
             disk
         };
-        let history = History::begin();
         Self {
             seed,
             name: "sapwood",
@@ -67,7 +70,13 @@ impl World {
     /// Creates a second cluster, with the same network and history.
     pub(super) fn beside(&self, name: &'static str, shape: Shape) -> Self {
         let (network, history) = (self.network.clone(), self.history.clone());
-        Self { name, network, history, ..Self::new(!self.seed, shape) }
+        Self { name, network, ..Self::with_history(!self.seed, shape, history) }
+    }
+
+    /// Creates a second cluster with the same bucket, history and host names, but in a network of its own.
+    pub(super) fn elsewhere(&self, shape: Shape) -> Self {
+        let (bucket, history) = (self.bucket.for_next_user(), self.history.clone());
+        Self { name: self.name, bucket, ..Self::with_history(!self.seed, shape, history) }
     }
 
     /// Returns the host name of a node.

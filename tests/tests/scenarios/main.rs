@@ -1,5 +1,6 @@
-//! The long simulations, which belong to the system tier: partial failures, links and tiers (docs/internals/testing.md).
+//! The long simulations, which belong to the system tier: partial failures, links, tiers and backups (docs/internals/testing.md).
 
+mod backups;
 mod links;
 mod partial;
 mod tiers;

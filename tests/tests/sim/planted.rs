@@ -75,6 +75,8 @@ fn test_of(by: By) -> &'static str {
         By::Undelete => "deleted_topic",
         By::Losses => "every_loss",
         By::Tiers => "tiered_logs",
+        By::TieredFeatures => "tiered_features",
+        By::Backups => "consistent_backups",
     }
 }
 
@@ -84,9 +86,13 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
     let [package, target] = match by {
         By::Journal | By::Copies => ["-psapwood-storage", "log"],
         By::Broker | By::Cluster | By::Replicas => ["--workspace", "sim"],
-        By::Careless | By::Budgets | By::Undelete | By::Losses | By::Tiers => {
-            ["--workspace", "scenarios"]
-        }
+        By::Careless
+        | By::Budgets
+        | By::Undelete
+        | By::Losses
+        | By::Tiers
+        | By::TieredFeatures
+        | By::Backups => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

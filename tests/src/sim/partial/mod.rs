@@ -3,6 +3,7 @@
 //! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
 //! of TigerBeetle's simulator. Unless they have a store, their brokers use the default timeouts and intervals.
 
+mod backups;
 mod budgets;
 mod damage;
 mod full;
@@ -44,6 +45,8 @@ pub enum PartialFailure {
     Tiers,
     /// A tiered topic meets disk pressure, a budget, a share group, or a crash at one step of an upload.
     TieredFeatures,
+    /// Backups are taken under faults, and a second cluster is restored from one.
+    Backups,
 }
 
 impl PartialFailure {
@@ -59,6 +62,7 @@ impl PartialFailure {
             Self::Losses => losses::CASES.len(),
             Self::Tiers => tiers::CASES,
             Self::TieredFeatures => tiered_features::CASES.len(),
+            Self::Backups => backups::CASES.len(),
         };
         cases as u64
     }
@@ -72,6 +76,7 @@ impl PartialFailure {
         match self {
             Self::SickNode => "healthy replicas serve while a fault lasts",
             Self::Damage | Self::History => "one replica never costs the others a record",
+            Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
@@ -97,6 +102,9 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
             PartialFailure::TieredFeatures => {
                 Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
+            }
+            PartialFailure::Backups => {
+                Box::pin(backups::run(&mut stage, backups::CASES[case])).await
             }
             PartialFailure::Undelete => {
                 Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await

@@ -57,8 +57,12 @@ pub(super) struct Stage {
 
 impl Stage {
     pub(super) fn new(seed: u64) -> Self {
-        let world = World::new(seed, Shape::alone());
-        let (fleet, rng) = (Fleet::new(&world, &[]), SmallRng::seed_from_u64(seed));
+        Self::on(World::new(seed, Shape::alone()), &[])
+    }
+
+    /// Creates nodes with these settings on the machines of a world. None runs yet.
+    pub(super) fn on(world: World, settings: &[String]) -> Self {
+        let (fleet, rng) = (Fleet::new(&world, settings), SmallRng::seed_from_u64(world.seed));
         Self {
             world,
             fleet,

@@ -37,6 +37,10 @@ pub enum By {
     Losses,
     /// Logs in an object store.
     Tiers,
+    /// A tiered topic with one other feature at a time.
+    TieredFeatures,
+    /// Backups, restores, and two clusters in one bucket.
+    Backups,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.

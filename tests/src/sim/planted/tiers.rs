@@ -1,4 +1,4 @@
-//! The planted faults of logs that are in an object store (docs/decisions/tiered-storage.md).
+//! The planted faults of logs and backups in an object store (docs/decisions/tiered-storage.md).
 
 use super::{By, Planted};
 
@@ -44,5 +44,119 @@ pub(super) const FAULTS: &[Planted] = &[
         file: "broker/engine/src/partition/tier.rs",
         place: "next_end.unwrap_or_else(|| «self.compactable()»)",
         wrong: "self.offsets().high_watermark.min(self.offsets().synced)",
+    },
+    Planted {
+        fault: "a share group begins at the local start",
+        by: By::TieredFeatures,
+        file: "broker/server/src/queues/loading.rs",
+        place: "OffsetReset::Earliest => return Ok(«offsets.start».get()),",
+        wrong: "offsets.local_start",
+    },
+    Planted {
+        fault: "a broker trusts a folder that is not mounted",
+        by: By::TieredFeatures,
+        file: "broker/server/src/backups/confirmation.rs",
+        place: "let is_own = «backup.is_some()» &&",
+        wrong: "true",
+    },
+    Planted {
+        fault: "each broker takes the steps of a backup at its own pace",
+        by: By::Backups,
+        file: "broker/server/src/backups/attempt.rs",
+        place: "«self.run(step, Uuid::nil()).await;»",
+        wrong: "let (this, round) = (&*self, self.broker.image().remote().last_number().cast_signed()); \
+                let all = [Step::Hold, Step::Offsets, Step::Ends, Step::Compare]; \
+                if step == Step::Hold { join_all(this.brokers.iter().map(|to| async move { for step in all { \
+                let request = TakeBackup { step: step as i8, attempt: this.number, chain: Uuid::nil(), round }; \
+                drop(this.call(*to, step, &request).await); } })).await; }",
+    },
+    Planted {
+        fault: "a backup notes the offsets before all commits have ended",
+        by: By::Backups,
+        file: "broker/server/src/backups/attempt.rs",
+        place: "«join_all(self.brokers.iter().map(|to| self.call(*to, step, &request))).await»",
+        wrong: "let (this, request) = (&*self, &request); \
+                let next = &TakeBackup { step: Step::Offsets as i8, ..request.clone() }; \
+                join_all(this.brokers.iter().map(|to| async move { \
+                if step == Step::Offsets { return Ok(Bytes::new()); } \
+                if step != Step::Hold { return this.call(*to, step, request).await; } \
+                drop(this.call(*to, step, request).await); \
+                this.call(*to, Step::Offsets, next).await })).await",
+    },
+    Planted {
+        fault: "a backup notes the offsets along with the records",
+        by: By::Backups,
+        file: "broker/server/src/backups/cut.rs",
+        place: "«broker.partitions.cut_logs(|topic| !is_schemas(topic))»",
+        wrong: "cut.report.coordinators = broker.back_up_coordinators(); \
+                broker.partitions.cut_logs(|topic| !is_schemas(topic))",
+    },
+    Planted {
+        fault: "a backup notes the offsets after the records",
+        by: By::Backups,
+        file: "broker/server/src/backups/cut.rs",
+        place: "cut.logs.extend(«broker.partitions.cut_logs(is_schemas)»)",
+        wrong: "cut.report.coordinators = broker.back_up_coordinators(); \
+                broker.partitions.cut_logs(is_schemas)",
+    },
+    Planted {
+        fault: "a backup ends at the high watermarks",
+        by: By::Backups,
+        file: "broker/server/src/logs/remote/tails/cut.rs",
+        place: "let end = «offsets.end»;",
+        wrong: "offsets.high_watermark.max(remote.end())",
+    },
+    Planted {
+        fault: "a backup begins while a commit writes its markers",
+        by: By::Backups,
+        file: "broker/engine/src/txn/machine.rs",
+        place: "(«self.committing == 0»).then_some(self.commits)",
+        wrong: "true",
+    },
+    Planted {
+        fault: "a backup relies on the delay of commits, without a second reading",
+        by: By::Backups,
+        file: "broker/server/src/coordinators/commit_hold.rs",
+        place: "«self.drained.iter().filter_map(quiet).collect()»",
+        wrong: "self.drained.iter().map(|(partition, first)| (*partition, first.epoch)).collect()",
+    },
+    Planted {
+        fault: "a backup accepts the report of a deposed leader",
+        by: By::Backups,
+        file: "broker/engine/src/metadata/backup/assembly.rs",
+        place: "«reported.logs.remove(&place)»",
+        wrong: "let oldest = reported.logs.keys().find(|it| it.0 == place.0).copied(); \
+                oldest.and_then(|it| reported.logs.remove(&it))",
+    },
+    Planted {
+        fault: "the cleaner removes a tombstone before its upload",
+        by: By::Backups,
+        file: "broker/server/src/logs/space/cleaner.rs",
+        place: "if has_backup { «partition.backed_up_to(remote)» }",
+        wrong: "Offset(i64::MAX)",
+    },
+    Planted {
+        fault: "the sweep ignores foreign backups",
+        by: By::Backups,
+        file: "broker/server/src/backups/listing.rs",
+        place: "self.has_own(remote) && «self.foreign(remote).is_empty()»",
+        wrong: "true",
+    },
+    Planted {
+        fault: "the sweep lists the backups before the runs",
+        by: By::Backups,
+        file: "broker/server/src/backups/sweep.rs",
+        place: "let listing = «Listing::fetch(bucket).await?»;",
+        wrong: "let listing = Listing::fetch(bucket).await?; \
+                candidates = Candidates::among(&bucket.list(RUNS_PREFIX).await.map_err(store_failed)?); \
+                listing",
+    },
+    Planted {
+        fault: "a restore checks its backup before its announcement has arrived",
+        by: By::Backups,
+        file: "broker/server/src/restore/mod.rs",
+        place: "«requests::put(store, &announcement.key(), Backup::default().encode()).await?»;",
+        wrong: "let (store, key) = (platform.store.clone().ok_or(RestoreError::NoStore)?, announcement.key()); \
+                tokio::spawn(async move { store.put(&key, vec![Backup::default().encode()]).await });",
     },
 ];

@@ -6,13 +6,14 @@ use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use engine::partition::Offsets;
 use protocol::batch::batches;
-use protocol::ids::{LeaderEpoch, NodeId, Offset};
-use storage::remote::{RemoteLog, Run, RunName};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
+use storage::remote::{RemoteLog, Run, RunName, TAILS_PREFIX, TailDirectory, TailName};
 
 use super::ledger::Ledger;
 use crate::sim::history::Mark;
 use crate::sim::partial::stage::Stage;
 use crate::sim::replicas;
+use crate::sim::world::World;
 
 /// The state that one audit of a topic leaves for the next.
 #[derive(Debug)]
@@ -148,6 +149,15 @@ pub(super) fn running_replicas(stage: &Stage, ledger: &Ledger) -> Vec<Replica> {
         Some(Replica { id: process.id, leads, offsets: partition.offsets() })
     });
     found.collect()
+}
+
+/// Returns whether a tail in the bucket has batches of a topic. One that cannot be read may have some.
+pub(super) fn is_in_a_tail(world: &World, topic: TopicId) -> bool {
+    world.bucket.objects(TAILS_PREFIX).iter().any(|(key, content)| {
+        let bytes = TailName::parse(key).and_then(|it| content.get(..it.directory_bytes as usize));
+        let directory = bytes.and_then(|bytes| TailDirectory::decode(bytes).ok());
+        directory.is_none_or(|it| it.0.iter().any(|slice| slice.partition.0 == topic))
+    })
 }
 
 /// Returns the offset and the mark of each record in some batches.

@@ -22,7 +22,7 @@ use storage::remote::RunName;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use self::audit::{Audit, running_replicas};
+use self::audit::{Audit, is_in_a_tail, running_replicas};
 use self::clients::{Client, SHARERS};
 use self::ledger::{Kind, Ledger};
 use super::stage::Stage;
@@ -242,6 +242,7 @@ impl<'a> Scene<'a> {
         keys.filter(|(id, _)| image.topics().by_id(*id).is_none()).any(|key| {
             image.remote().log(key).is_some()
                 || !world.bucket.objects(&RunName::prefix(key)).is_empty()
+                || is_in_a_tail(world, key.0)
         })
     }
 }

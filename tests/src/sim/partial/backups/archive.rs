@@ -1,0 +1,185 @@
+//! The archive: all runs and tails that were ever sent to the store. It reads a backup as a restore would, but with its own code.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use anyhow::{Context, Result, ensure};
+use bytes::Bytes;
+use engine::group::Record as GroupRecord;
+use engine::metadata::Image;
+use engine::metadata::backup::{Backup, LogBackup};
+use protocol::batch::batches;
+use protocol::control::{EndTransactionMarker, Outcome};
+use protocol::ids::{Offset, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition};
+use storage::remote::{RemoteLog, Run, RunName, TailDirectory, TailName, TailSlice};
+
+use super::ledger::{Contents, Entry, Log};
+use crate::sim::history::Mark;
+
+type Key = (TopicId, PartitionIndex);
+
+/// The records and the markers in a run or a slice.
+type Items = Vec<(Offset, Item)>;
+
+#[derive(Debug)]
+enum Item {
+    /// A record, with its producer if it is in a transaction.
+    Record(Option<ProducerId>, Entry),
+    Marker(ProducerId, Outcome),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Archive {
+    /// The runs of each partition by their keys, which ascend with their first offsets.
+    runs: BTreeMap<Key, BTreeMap<String, (Run, Items)>>,
+    tails: BTreeMap<TailName, Vec<(TailSlice, Items)>>,
+}
+
+impl Archive {
+    /// Adds an object, if it is a run or a tail.
+    pub(super) fn add(&mut self, key: &str, content: &Bytes) -> Result<()> {
+        if let Some(RunName { partition, run }) = RunName::parse(key) {
+            let items = read_items(part(content, 0, run.bytes)?)?;
+            self.runs.entry(partition).or_default().insert(key.to_owned(), (run, items));
+        } else if let Some(name) = TailName::parse(key) {
+            let (skipped, mut slices) = (u64::from(name.directory_bytes), Vec::new());
+            for slice in TailDirectory::decode(&part(content, 0, skipped)?)?.0 {
+                let items = read_items(part(content, skipped + slice.position, slice.bytes)?)?;
+                slices.push((slice, items));
+            }
+            self.tails.insert(name, slices);
+        }
+        Ok(())
+    }
+
+    /// Returns the keys of the runs that count.
+    pub(super) fn run_keys(&self, partition: Key, remote: &RemoteLog) -> Result<Vec<String>> {
+        let runs = Vec::from_iter(self.runs_in(partition, remote));
+        for span in remote.spans.iter() {
+            let ranges = runs.iter().map(|(_, (run, _))| run.first..run.end).collect();
+            check_cover(span.first.max(remote.start)..span.end, ranges)
+                .with_context(|| format!("the runs of {partition:?} with {remote:?}"))?;
+        }
+        Ok(runs.into_iter().map(|(key, _)| key.clone()).collect())
+    }
+
+    /// Returns the keys of all objects that a backup names.
+    pub(super) fn needs_of(&self, backup: &Backup) -> Result<Vec<String>> {
+        let mut keys = Vec::from_iter(backup.tails.iter().map(TailName::key));
+        for log in &backup.logs {
+            keys.extend(self.run_keys(log.partition, &log.remote)?);
+        }
+        Ok(keys)
+    }
+
+    /// Returns the contents of a backup once its open transactions are aborted.
+    pub(super) fn contents_of(&self, backup: &Backup) -> Result<Contents> {
+        let (image, mut contents) = (Image::default().apply(&backup.records), Contents::default());
+        for log in &backup.logs {
+            let topic = image.topics().by_id(log.partition.0).context("a log has no topic")?;
+            let of = TopicPartition { topic: topic.name.clone(), partition: log.partition.1 };
+            let read = self.read_log(backup, log).with_context(|| format!("{of} is {log:?}"))?;
+            contents.logs.insert(of, read);
+        }
+        let coordinators = backup.coordinators.iter();
+        let of_groups = coordinators.filter(|it| it.topic.as_str() == TopicName::CONSUMER_OFFSETS);
+        for record in of_groups.flat_map(|it| &it.records) {
+            let decoded = GroupRecord::decode(record.key.clone(), Some(record.value.clone()))?;
+            if let Some(GroupRecord::Offset { group, topic, partition, value: Some(value) }) =
+                decoded
+            {
+                let place = (String::from(&*group), TopicPartition { topic, partition });
+                contents.offsets.insert(place, value.offset);
+            }
+        }
+        Ok(contents)
+    }
+
+    fn runs_in<'a>(
+        &'a self,
+        partition: Key,
+        remote: &'a RemoteLog,
+    ) -> impl Iterator<Item = (&'a String, &'a (Run, Items))> {
+        let all = self.runs.get(&partition).into_iter().flatten();
+        all.filter(move |(_, (run, _))| remote.contains(run))
+    }
+
+    fn read_log(&self, backup: &Backup, log: &LogBackup) -> Result<Log> {
+        let (start, mut items) = (log.remote.start, BTreeMap::new());
+        for (_, (run, all)) in self.runs_in(log.partition, &log.remote) {
+            items.extend(within(all, run.first.max(start)..run.end));
+        }
+        let mut ranges = Vec::new();
+        if let Some(series) = log.series {
+            let is_own = |it: &&TailName| (it.chain, it.node) == (series.chain, series.node);
+            for name in backup.tails.iter().filter(is_own) {
+                for (slice, all) in self.tails.get(name).context("a tail was never sent")? {
+                    if (slice.partition, slice.series) == (log.partition, series.number) {
+                        ranges.push(slice.first..slice.end);
+                        items.extend(within(all, log.tail_start..log.end));
+                    }
+                }
+            }
+        }
+        check_cover(log.tail_start..log.end, ranges).context("the tails")?;
+        Ok(Log { start, end: log.end, records: committed_among(items) })
+    }
+}
+
+fn within(items: &Items, range: Range<Offset>) -> impl Iterator<Item = (Offset, &Item)> {
+    items.iter().filter(move |(at, _)| range.contains(at)).map(|(at, item)| (*at, item))
+}
+
+/// Returns the records that are in no transaction, or in one with a commit marker.
+fn committed_among(items: BTreeMap<Offset, &Item>) -> BTreeMap<Offset, Entry> {
+    let (mut outcomes, mut committed) = (BTreeMap::new(), Vec::new());
+    for (offset, item) in items.into_iter().rev() {
+        match item {
+            Item::Marker(producer, outcome) => {
+                outcomes.insert(*producer, *outcome);
+            }
+            Item::Record(producer, entry) => {
+                if producer.is_none_or(|id| outcomes.get(&id) == Some(&Outcome::Commit)) {
+                    committed.push((offset, entry.clone()));
+                }
+            }
+        }
+    }
+    committed.into_iter().rev().collect()
+}
+
+fn check_cover(wanted: Range<Offset>, mut ranges: Vec<Range<Offset>>) -> Result<()> {
+    ranges.sort_by_key(|range| range.start);
+    let extend = |end: Offset, it: &Range<Offset>| if it.contains(&end) { it.end } else { end };
+    let covered = ranges.iter().fold(wanted.start, extend);
+    ensure!(covered >= wanted.end, "none has offset {covered}");
+    Ok(())
+}
+
+fn part(content: &Bytes, position: u64, bytes: u64) -> Result<Bytes> {
+    let range = usize::try_from(position)?..usize::try_from(position + bytes)?;
+    ensure!(range.end <= content.len(), "it has only {} bytes", content.len());
+    Ok(content.slice(range))
+}
+
+fn read_items(bytes: Bytes) -> Result<Items> {
+    let mut items = Items::new();
+    for batch in batches(bytes) {
+        let batch = batch?;
+        batch.verify_crc()?;
+        let header = batch.header();
+        let producer = header.is_transactional().then_some(header.producer_id);
+        for record in batch.records()? {
+            let record = record?;
+            let item = if header.is_control() {
+                let marker = EndTransactionMarker::of(&record).context("an unknown marker")?;
+                Item::Marker(header.producer_id, marker.outcome)
+            } else {
+                let mark = record.value.as_deref().and_then(Mark::of);
+                Item::Record(producer, Entry { key: record.key, mark })
+            };
+            items.push((record.offset, item));
+        }
+    }
+    Ok(items)
+}

@@ -1,0 +1,106 @@
+//! The audit of a cluster: reads every backup that it sends to the store, and checks that it loses no object.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use engine::metadata::backup::{Backup, BackupKind, BackupName};
+use tokio::time::Instant;
+
+use super::archive::Archive;
+use super::ledger::Ledger;
+use crate::sim::nemesis::FaultCounts;
+use crate::sim::store::Upload;
+use crate::sim::world::World;
+
+#[derive(Debug, Default)]
+pub(super) struct Audit {
+    pub(super) archive: Archive,
+    /// The number of uploads that it has seen.
+    seen: usize,
+    /// The consistent backups that the store has, or may get.
+    kept: Vec<Kept>,
+    /// The beginning of the newest consistent backup that the store has got.
+    pub(super) newest: Option<Instant>,
+    /// The number of backups of each kind.
+    pub(super) counts: FaultCounts,
+}
+
+#[derive(Debug)]
+struct Kept {
+    name: BackupName,
+    began: Instant,
+    needs: Vec<String>,
+    /// True if it has arrived before the next round. A later backup, such as a deposed planner's, may miss a sweep.
+    is_protected: bool,
+}
+
+impl Audit {
+    /// Checks all that has happened since the last call.
+    pub(super) fn check(&mut self, world: &World, ledger: &Ledger) -> Result<()> {
+        let (uploads, mut has_backup) = (world.bucket.uploads_from(self.seen), false);
+        self.seen += uploads.len();
+        for upload in uploads {
+            let is_own = upload.user == world.bucket.user();
+            let read = match BackupName::parse(&upload.key).filter(|_| is_own) {
+                Some(name) => {
+                    has_backup = true;
+                    self.read_backup(world, name, &upload, ledger)
+                }
+                None => self.archive.add(&upload.key, &upload.content),
+            };
+            read.with_context(|| upload.key.clone())?;
+        }
+        let last_round = world.metadata.image().remote().last_number();
+        self.kept.retain_mut(|it| {
+            let is_there = world.bucket.has(&it.name.key());
+            if is_there {
+                self.newest = self.newest.max(Some(it.began));
+            }
+            let is_kept = if it.is_protected { is_there } else { it.name.round == last_round };
+            it.is_protected = is_there;
+            is_kept
+        });
+        // A deleted object does not return, so this need not run at each step.
+        if has_backup { self.check_objects(world) } else { Ok(()) }
+    }
+
+    /// Checks that the store has all objects that the metadata and the kept backups name.
+    pub(super) fn check_objects(&self, world: &World) -> Result<()> {
+        for (partition, remote) in world.metadata.image().remote().logs() {
+            let runs = self.archive.run_keys(*partition, remote)?;
+            check_presence(world, &runs).context("the metadata")?;
+        }
+        for kept in self.kept.iter().filter(|it| it.is_protected) {
+            check_presence(world, &kept.needs).with_context(|| kept.name.key())?;
+        }
+        Ok(())
+    }
+
+    fn read_backup(
+        &mut self,
+        world: &World,
+        name: BackupName,
+        upload: &Upload,
+        ledger: &Ledger,
+    ) -> Result<()> {
+        *self.counts.entry(name.kind.name()).or_default() += 1;
+        let backup = Backup::decode(&upload.content)?;
+        let (needs, contents) =
+            (self.archive.needs_of(&backup)?, self.archive.contents_of(&backup)?);
+        if name.kind == BackupKind::Consistent {
+            // A planner lists the backups just before its first attempt, and may do so again once the round has begun.
+            let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));
+            let began = upload.listed_at.into_iter().flatten().find(|at| at.elapsed() > age);
+            let began = began.context("its planner has not listed the backups")?;
+            ledger.check(&contents, began)?;
+            self.kept.push(Kept { name, began, needs, is_protected: false });
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
+    let lost = Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key)));
+    ensure!(lost.is_empty(), "the store has lost {lost:?}");
+    Ok(())
+}

@@ -1,0 +1,289 @@
+//! Backups and restores: each consistent backup is a state that the cluster could have had (docs/decisions/tiered-storage.md).
+//!
+//! [Clients](clients) fill a [ledger], while [faults] strike three brokers and their store. The [audit] reads every backup from an
+//! [archive] of the store's objects. Each run ends with one of the [disasters], and with the [recovery] on new machines.
+
+mod archive;
+mod audit;
+mod clients;
+mod disasters;
+mod faults;
+mod ledger;
+mod recovery;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use client::admin::NewTopic;
+use parking_lot::Mutex;
+use rand::RngExt;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep};
+
+use self::audit::Audit;
+use self::clients::Client;
+use self::ledger::{
+    BRIEF, EVENTS, INVOICES, Ledger, ORDERS, PARTITIONS, SCRATCH, SharedLedger, TABLE, TOPICS,
+};
+use super::stage::Stage;
+use crate::sim::nemesis::FaultCounts;
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::Both;
+use crate::sim::world::World;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Case {
+    /// All machines are lost while the store fails.
+    Loss,
+    /// All machines are lost after a calm period. The store never fails.
+    CalmLoss,
+    /// The original returns after the restore.
+    Return,
+    /// The original stays alive, and one of its sweeps spans the restore.
+    SlowSweep,
+    /// The original stays alive, and the restore spans some of its sweeps.
+    SlowRestore,
+    /// A restored cluster with a read-only store runs beside the original.
+    Rehearsal,
+    /// A copy of the disks runs beside the original.
+    CopiedDisks,
+}
+
+pub(super) const CASES: [Case; 8] = {
+    use Case::*;
+    [Loss, SlowSweep, SlowRestore, Return, CopiedDisks, Loss, Rehearsal, CalmLoss]
+};
+
+/// The time between two audits.
+const STEP: Duration = Duration::from_millis(100);
+/// The time limit for all that must happen eventually.
+const EVENTUALLY: Duration = Duration::from_secs(120);
+
+/// The interval between backups.
+const INTERVAL: Duration = Duration::from_millis(800);
+/// The same before a calm loss. As with the default, all attempts of a round fit into it.
+const CALM_INTERVAL: Duration = Duration::from_secs(4);
+
+const SETTINGS: &[&str] = &[
+    "remote.store.url=file:///bucket",
+    "remote.object.bytes=65536",
+    "remote.backup.keep.ms=3000",
+    "remote.sweep.interval.ms=2000",
+    "log.retention.check.interval.ms=700",
+    "log.segment.delete.delay.ms=1000",
+    "log.cleaner.backoff.ms=500",
+    "broker.session.timeout.ms=4000",
+    "replica.lag.time.max.ms=4000",
+];
+
+/// A run.
+struct Scene<'a> {
+    /// The original cluster.
+    stage: &'a mut Stage,
+    /// The clusters that are audited. The original comes first, until it is lost.
+    sites: Vec<Site>,
+}
+
+/// A cluster with its clients.
+struct Site {
+    world: World,
+    ledger: SharedLedger,
+    audit: Audit,
+    clients: JoinSet<()>,
+    /// The number of clients so far.
+    hired: u32,
+}
+
+pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
+    let interval = if case == Case::CalmLoss { CALM_INTERVAL } else { INTERVAL };
+    let mut settings = Vec::from_iter(SETTINGS.iter().map(ToString::to_string));
+    settings.push(format!("remote.backup.interval.ms={}", interval.as_millis()));
+    let mut own = Vec::from_iter(settings.iter().map(String::as_str));
+    if stage.rng.random() {
+        // One coordinator then commits without the planner, even while that is slow.
+        own.push("offsets.topic.replication.factor=2");
+    }
+    stage.start(case, (&[Both; 3], 1), &own).await?;
+    Box::pin(create_topics(stage)).await?;
+
+    let site = Site::new(stage.world.clone(), Ledger::default());
+    let mut scene = Scene { stage, sites: Vec::new() };
+    scene.add(site);
+    Box::pin(scene.await_backups()).await?;
+    for _ in 0..scene.stage.rng.random_range(2..=4) {
+        if case != Case::CalmLoss && scene.stage.rng.random_ratio(1, 3) {
+            faults::fail_store(&mut scene);
+        }
+        Box::pin(faults::strike(&mut scene)).await?;
+        scene.watch_up_to(2_000).await?;
+    }
+
+    if case == Case::Rehearsal {
+        settings.push("remote.store.read.only=true".into());
+    }
+    let nodes = if case == Case::CopiedDisks || scene.stage.rng.random() { 3 } else { 1 };
+    let mut second = recovery::new_machines(&scene.stage.world, nodes, &settings);
+    let survived = Box::pin(disasters::strike(&mut scene, &mut second, case)).await;
+    for site in scene.sites {
+        site.add_counts(&mut stage.fault_counts);
+    }
+    stage.crash_all(Crash::Killed);
+    second.end().await;
+    survived
+}
+
+async fn create_topics(stage: &mut Stage) -> Result<()> {
+    let tiered = [("remote.storage.enable", "true"), ("local.retention.ms", "1000")];
+    let compacted = [
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+        ("delete.retention.ms", "100"),
+    ];
+    let mut topics = Vec::new();
+    for name in TOPICS {
+        let settings = match name {
+            EVENTS => tiered.to_vec(),
+            ORDERS if stage.rng.random() => tiered.to_vec(),
+            BRIEF => vec![tiered[0], ("local.retention.ms", "200"), ("retention.ms", "2500")],
+            TABLE => compacted.to_vec(),
+            SCRATCH => vec![("remote.backup.enable", "false")],
+            _ => Vec::new(),
+        };
+        let mut new = NewTopic::new(name);
+        if matches!(name, BRIEF | TABLE) {
+            new = new.config("segment.ms", "500");
+        }
+        new = settings.into_iter().fold(new, |new, (key, value)| new.config(key, value));
+        let mut replicas = stage.world.shape.brokers();
+        replicas.rotate_left(stage.rng.random_range(0..3));
+        for _ in 0..if matches!(name, ORDERS | INVOICES) { PARTITIONS } else { 1 } {
+            new.assignment.push(replicas.clone());
+            replicas.rotate_left(1);
+        }
+        topics.push(new);
+    }
+    for (_, created) in stage.admin().create_topics(&topics, false).await? {
+        created?;
+    }
+    Ok(())
+}
+
+impl Site {
+    fn new(world: World, ledger: Ledger) -> Self {
+        let ledger = Arc::new(Mutex::new(ledger));
+        Self { world, ledger, audit: Audit::default(), clients: JoinSet::new(), hired: 0 }
+    }
+
+    fn hire<F>(&mut self, work: impl FnOnce(Client) -> F) -> AbortHandle
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.hired += 1;
+        let client = Client::new(self.world.clone(), self.hired, Arc::clone(&self.ledger));
+        self.clients.spawn(work(client))
+    }
+
+    fn hire_all(&mut self) {
+        for (name, pause_ms) in [(EVENTS, 200), (BRIEF, 600), (SCRATCH, 2_000)] {
+            self.hire(|client| client.write(name, pause_ms));
+        }
+        self.hire(Client::update);
+        self.hire(Client::transact);
+        self.hire(Client::transact);
+        self.hire(Client::convert);
+        self.hire(Client::copy);
+    }
+
+    /// Returns the number of successful writes to each topic.
+    fn writes(&self) -> BTreeMap<&'static str, u32> {
+        self.ledger.lock().writes.clone()
+    }
+
+    fn has_written_since(&self, before: &BTreeMap<&'static str, u32>) -> bool {
+        let now = self.writes();
+        TOPICS.iter().all(|name| now.get(name) > before.get(name))
+    }
+
+    /// Adds the numbers of its backups to the statistics.
+    fn add_counts(self, counts: &mut FaultCounts) {
+        for (kind, count) in self.audit.counts {
+            *counts.entry(kind).or_default() += count;
+        }
+    }
+}
+
+impl Scene<'_> {
+    /// Starts the clients of a cluster, and audits it from now on.
+    fn add(&mut self, mut site: Site) {
+        site.hire_all();
+        self.sites.push(site);
+    }
+
+    /// Counts a fault for the statistics.
+    fn count(&mut self, kind: &'static str) {
+        self.stage.note(kind);
+        *self.stage.fault_counts.entry(kind).or_default() += 1;
+    }
+
+    fn rest_commits(&self, rests: bool) {
+        self.sites[0].ledger.lock().commits_rest = rests;
+    }
+
+    /// Ends all processes of the original. The audit must see their last image first.
+    fn crash_all(&mut self, crash: Crash) -> Result<()> {
+        self.audit()?;
+        self.stage.crash_all(crash);
+        Ok(())
+    }
+
+    fn audit(&mut self) -> Result<()> {
+        for Site { world, ledger, audit, .. } in &mut self.sites {
+            let checked = audit.check(world, &ledger.lock());
+            checked.with_context(|| format!("cluster {}", world.bucket.user()))?;
+        }
+        ensure!(!self.stage.world.history.has_broken(), "the run ends early");
+        Ok(())
+    }
+
+    /// Audits the clusters until a condition is met or the time is over. Returns whether it is met.
+    async fn watch(&mut self, time: Duration, is_met: impl Fn(&Self) -> bool) -> Result<bool> {
+        let limit = Instant::now() + time;
+        loop {
+            self.audit()?;
+            let is_met = is_met(self);
+            if is_met || Instant::now() >= limit {
+                return Ok(is_met);
+            }
+            sleep(STEP).await;
+        }
+    }
+
+    /// Audits the clusters for a random time of up to `most_ms`.
+    async fn watch_up_to(&mut self, most_ms: u64) -> Result<()> {
+        let time = Duration::from_millis(self.stage.rng.random_range(0..most_ms));
+        self.watch(time, |_| false).await.map(drop)
+    }
+
+    /// Audits the clusters until something has happened that must happen.
+    async fn until(&mut self, what: &str, is_met: impl Fn(&Self) -> bool) -> Result<()> {
+        if self.watch(EVENTUALLY, is_met).await? {
+            return Ok(());
+        }
+        let states = Vec::from_iter(self.sites.iter().map(|it| (it.writes(), &it.audit.counts)));
+        bail!("the run waits in vain until {what}; the writes and the backups are {states:?}")
+    }
+
+    /// Waits until each cluster has taken records in all topics, and then a consistent backup.
+    async fn await_backups(&mut self) -> Result<()> {
+        let before = Vec::from_iter(self.sites.iter().map(Site::writes));
+        let have_written = |scene: &Self| {
+            scene.sites.iter().zip(&before).all(|(site, before)| site.has_written_since(before))
+        };
+        self.until("all topics take records", have_written).await?;
+        let now = Some(Instant::now());
+        let have_backups = |scene: &Self| scene.sites.iter().all(|site| site.audit.newest > now);
+        self.until("a backup is consistent", have_backups).await
+    }
+}

@@ -1,0 +1,180 @@
+//! The second cluster in the bucket: a restored one, a rehearsal, or a copy of the disks.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use client::offsets::OffsetAt;
+use client::platform::{Connector, Stream};
+use client::producer::Producer;
+use client::{Address, Cluster};
+use engine::metadata::backup::BackupKind;
+use engine::restore::Destination;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use protocol::extension::ClaimBackups;
+use rand::RngExt;
+use server::restore::{self, Request, Source};
+use storage::disk::MemDisk;
+use tokio::time::{Instant, sleep};
+
+use super::clients::{attempt, consumer, producer, send};
+use super::ledger::{
+    BRIEF, CONVERTERS, COPIERS, Contents, Entry, Log, ORDERS, SharedLedger, TABLE, partition,
+};
+use crate::sim::history::Mark;
+use crate::sim::network::Ways;
+use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::process::{Crash, Process};
+use crate::sim::shape::{Role, Shape};
+use crate::sim::world::World;
+
+/// The most changes to a disk before the power fails. A restore makes about as many.
+const CHANGES_MAX: u64 = 300;
+
+/// Returns new machines with the same bucket. None runs yet.
+pub(super) fn new_machines(original: &World, nodes: usize, settings: &[String]) -> Stage {
+    let shape = Shape { roles: vec![Role::Both; nodes], ..Shape::clone(&original.shape) };
+    Stage::on(original.elsewhere(shape), settings)
+}
+
+/// Restores the newest consistent backup that is complete, as an operator would, and returns it. A running original may expire it
+/// meanwhile; the operator then begins again, up to `attempts` times.
+pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<Source> {
+    let brokers = Vec::from_iter(stage.world.shape.brokers().into_iter().map(|id| (id, None)));
+    let mut errors = Vec::new();
+    for number in 0..attempts {
+        let source = Box::pin(choose_backup(&stage.world)).await?;
+        stage.note(format!("{} is restored", source.name.key()));
+        let to = Destination { cluster_id: format!("restored-{number}"), brokers: brokers.clone() };
+        let request = Request { backup: source.name.clone(), to, accepts_loss: false };
+        let mut restores = Vec::new();
+        for process in &mut stage.fleet.processes {
+            let count = if number == 0 { stage.rng.random_range(0..3) } else { 0 };
+            let cuts = Vec::from_iter((0..count).map(|_| stage.rng.random_range(0..CHANGES_MAX)));
+            restores.push(restore_node(process, &request, cuts));
+        }
+        let results = join_all(restores).await;
+        match results.into_iter().collect::<Result<()>>() {
+            Ok(()) => return Ok(source),
+            Err(error) => errors.push(format!("{error:#}")),
+        }
+        stage.world.disks.iter().for_each(MemDisk::replace);
+    }
+    bail!("the restore fails: {errors:?}")
+}
+
+async fn choose_backup(world: &World) -> Result<Source> {
+    let (store, mut refusals) = (world.bucket.store_of(MemDisk::new()), Vec::new());
+    let names = restore::list(&*store).await?;
+    for name in names.iter().rev().filter(|name| name.kind == BackupKind::Consistent) {
+        match Box::pin(Source::open(&*store, name)).await {
+            Ok(source) if source.missing.is_empty() => return Ok(source),
+            Ok(source) => refusals.extend(source.missing),
+            Err(error) => refusals.push(error.to_string()),
+        }
+    }
+    bail!("no backup among {names:?} can be restored: {refusals:?}")
+}
+
+/// Restores a node. Its power fails after each of these numbers of changes, and once more when it is done.
+async fn restore_node(process: &mut Process, request: &Request, cuts: Vec<u64>) -> Result<()> {
+    for changes in cuts {
+        process.disk.cut_power_after(changes);
+        drop(process.restore(request).await);
+        process.die(Crash::PowerCut);
+    }
+    let outcome = process.restore(request).await;
+    process.die(Crash::PowerCut);
+    outcome.map(drop).with_context(|| format!("node {}", process.id))
+}
+
+/// Checks that the clients of a restored cluster find the contents of its backup, and nothing else.
+pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
+    let mut found = Contents::default();
+    // Retention soon takes the brief records.
+    let logs = Vec::from_iter(expected.logs.iter().filter(|(of, _)| of.topic.as_str() != BRIEF));
+    let mut consumer = consumer(stage.world.cluster(0));
+    consumer.assign(logs.iter().map(|&(of, _)| of.clone()));
+    for &(of, _) in &logs {
+        consumer.seek_to(of, OffsetAt::Start);
+        found.logs.insert(of.clone(), Log::default());
+    }
+    let limit = Instant::now() + PATIENCE;
+    while let Some((of, _)) = logs.iter().find(|(of, log)| consumer.position(of) < Some(log.end)) {
+        ensure!(Instant::now() < limit, "{of} ends at {:?}", consumer.position(of));
+        for record in consumer.poll(Duration::from_millis(200)).await.context("a reader fails")? {
+            let entry = Entry { key: record.key, mark: record.value.as_deref().and_then(Mark::of) };
+            found.logs.entry(record.partition).or_default().records.insert(record.offset, entry);
+        }
+    }
+    for ((of, log), found) in logs.into_iter().zip(found.logs.values()) {
+        let is_equal = match of.topic.as_str() {
+            TABLE => log.to_table() == found.to_table(),
+            _ => log.records == found.records,
+        };
+        ensure!(is_equal, "{of} has {:?} in place of {log:?}", found.records);
+    }
+    for group in COPIERS.into_iter().chain([CONVERTERS]) {
+        for (of, committed) in stage.admin().committed_offsets(group).await? {
+            found.offsets.extend(committed.map(|it| ((group.to_owned(), of), it.offset)));
+        }
+    }
+    let (found, expected) = (found.offsets, &expected.offsets);
+    ensure!(found == *expected, "the groups have {found:?} in place of {expected:?}");
+    Ok(())
+}
+
+/// Claims the backups of a cluster that is gone, so that the sweeps begin again.
+pub(super) async fn claim(stage: &Stage) -> Result<()> {
+    let (admin, limit) = (stage.admin(), Instant::now() + PATIENCE);
+    loop {
+        let keys = stage.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
+        let request = ClaimBackups { keys, begins_again: false };
+        // A late backup of the original may appear meanwhile.
+        let Err(error) = Box::pin(admin.ask_any(&request, "claim")).await else { return Ok(()) };
+        ensure!(Instant::now() < limit, "the backups cannot be claimed: {error}");
+        sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// A producer that outlives its cluster, in the middle of a transaction.
+pub(super) struct Survivor {
+    producer: Producer,
+    route: Arc<Route>,
+    first: Mark,
+}
+
+/// The network in which the survivor finds the brokers' host names.
+#[derive(Debug)]
+struct Route(Mutex<Ways>);
+
+impl Connector for Route {
+    fn connect(&self, to: &Address) -> BoxFuture<'static, io::Result<Stream>> {
+        self.0.lock().connect(to)
+    }
+}
+
+impl Survivor {
+    /// Writes the first half. Returns `None` if a fault prevents that.
+    pub(super) async fn begin(world: &World, ledger: &SharedLedger) -> Option<Self> {
+        let route = Arc::new(Route(Mutex::new(world.network.ways_of("client"))));
+        let mut options = world.options(world.shape.brokers(), 0, PATIENCE);
+        options.platform.connector = Arc::<Route>::clone(&route);
+        let producer = producer(Cluster::lazily(options), Some("survivor".into()));
+        attempt(producer.init_transactions()).await?;
+        producer.begin_transaction().ok()?;
+        let first = ledger.lock().next_mark();
+        send(&producer, partition(ORDERS, 0), first).await?;
+        Some(Self { producer, route, first })
+    }
+
+    /// Tries to write the second half to the restored cluster, and to commit. The audit shows whether that has done harm.
+    pub(super) async fn finish(self, world: &World, ledger: &SharedLedger) -> Option<()> {
+        *self.route.0.lock() = world.network.ways_of("client");
+        send(&self.producer, partition(ORDERS, 1), Mark { number: 1, ..self.first }).await?;
+        ledger.lock().sizes.insert(self.first.writer, 2);
+        attempt(self.producer.commit_transaction()).await
+    }
+}
