@@ -27,7 +27,7 @@ pub(super) struct Round {
 /// Consecutive rounds of one planner. Their backups share tails.
 #[derive(Debug)]
 pub(super) struct Chain {
-    id: Uuid,
+    pub(super) id: Uuid,
     pub(super) began: Instant,
     /// The number of its last round.
     last: Option<u64>,

@@ -4,7 +4,7 @@
 //!
 //! 1. List the runs and the tails. The metadata comes later, so it knows every leader and chain that has written one of them.
 //! 2. List the backups, and read them. A cluster that is restored meanwhile shows up here before it needs an object.
-//! 3. Commit a round, which ends all other chains, and take that image. Stop if a backup is foreign.
+//! 3. Commit a round, which ends all other chains, and take that image. Stop if a backup is foreign, or another chain has had a round.
 //! 4. Delete the listed objects that neither the image, nor a backup, nor the current chain needs.
 //!
 //! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
@@ -83,7 +83,13 @@ pub(super) async fn find_garbage(
         candidates = compute(broker, move || candidates.without(&backup)).await?;
     }
 
+    let own = chain.id;
     let round = chain.next_round(broker).await?;
+    // That planner may have written backups since the listing.
+    if round.chain != own {
+        let message = "another broker has taken backups meanwhile";
+        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+    }
     if !listing.allows_sweep(round.image.remote()) {
         let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
         return Err(ApiError::new(ErrorCode::PolicyViolation, message));
