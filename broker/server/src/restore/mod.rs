@@ -2,7 +2,7 @@
 //!
 //! The steps must keep their order:
 //!
-//! 1. Lock the dirs, and refuse those with other data.
+//! 1. Lock the dirs, and refuse those with other data. Refuse a backup that the store does not list.
 //! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no runs or tails from then on.
 //! 3. Read the backup, and check that its objects exist.
 //! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
@@ -135,6 +135,10 @@ impl Restore<'_> {
         };
         self.check_brokers()?;
         let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
+        // An announcement stops the sweeps of a live cluster, so a wrong key or URL must not leave one.
+        if !list(store).await?.contains(&request.backup) {
+            return Err(RestoreError::NoBackup(request.backup.key()));
+        }
         if !config.remote.store_read_only {
             requests::put(store, &announcement.key(), Backup::default().encode()).await?;
         }

@@ -221,6 +221,10 @@ impl Setup {
 
     async fn restore(&self, disk: &MemDisk) -> Result<Outcome, RestoreError> {
         self.store.objects.lock().insert(self.request.backup.key(), self.backup.encode());
+        self.restore_as_stored(disk).await
+    }
+
+    async fn restore_as_stored(&self, disk: &MemDisk) -> Result<Outcome, RestoreError> {
         let overrides = self.overrides.iter().map(ToString::to_string).collect();
         let loaded = load(&Sources { overrides, ..Sources::default() });
         let platform = Platform {
@@ -328,7 +332,7 @@ async fn a_node_gets_tails_and_compacted_runs_and_aborts_open_transactions() {
     setup.piece_bytes = PIECE_BYTES;
     let outcome = setup.restore(&disk).await.expect("it is restored");
     assert_eq!((outcome.partitions, outcome.aborted_transactions), (3, 2));
-    assert_eq!(setup.store.requests.lock()[..3], ["put", "put", "list"]);
+    assert_eq!(setup.store.requests.lock()[..5], ["list", "list", "put", "put", "list"]);
 
     setup.store.requests.lock().clear();
     assert!(setup.restore(&disk).await.expect("nothing to do").was_restored_before);
@@ -467,5 +471,13 @@ async fn a_rehearsal_writes_nothing_to_the_store() {
     let mut setup = varied();
     setup.overrides.extend(["remote.store.url=file:///store", "remote.store.read.only=true"]);
     setup.restore(&MemDisk::new()).await.expect("it is restored");
+    assert!(!setup.store.requests.lock().contains(&"put"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_that_the_store_lacks_is_refused_without_an_announcement() {
+    let setup = varied();
+    let result = setup.restore_as_stored(&MemDisk::new()).await;
+    assert!(matches!(result, Err(RestoreError::NoBackup(_))), "{result:?}");
     assert!(!setup.store.requests.lock().contains(&"put"));
 }
