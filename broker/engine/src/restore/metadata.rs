@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, PartitionIndex, TopicId};
+use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
 use protocol::placement::{self, State};
 
 use super::{Destination, announcement};
@@ -101,6 +101,8 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         Record::Config(it) => (!is_dropped(&it.resource, &it.key)).then_some(it.into()),
         Record::TrashState(mut it) => {
             it.state.dropped.clear();
+            // The backup may be older than `topic.delete.delay.ms`, so that delay begins again.
+            it.state.redated = Some(TimestampMs::NONE);
             Some(it.into())
         }
         Record::Feature(_)
@@ -164,12 +166,5 @@ fn notes(old: &Image, to: &Destination) -> Vec<String> {
         let name = &link.spec.name;
         format!("Link {name:?} has ended, as with `sapwood link finish --force`. Its topics, ACLs and quotas are ordinary ones.")
     }));
-    if !old.trash().is_empty() {
-        notes.push(
-            "Deleted topics are still purged topic.delete.delay.ms after their deletion. To undelete older ones, raise it before you \
-             start the brokers."
-                .into(),
-        );
-    }
     notes
 }

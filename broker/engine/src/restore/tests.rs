@@ -19,8 +19,8 @@ use crate::machine::{Effects, Machine, Now, Producer, Ticket};
 use crate::metadata::backup::{Backup, Coverage, LogBackup};
 use crate::metadata::{
     BrokerRecord, ClusterRecord, ConfigRecord, ConfigResource, Link, LinkRecord, LinkedTopic,
-    LinkedTopicRecord, PartitionRecord, ProducerIdsRecord, Record, TopicRecord, Trash,
-    TrashTopicRecord,
+    LinkedTopicRecord, PartitionRecord, ProducerIdsRecord, Record, TopicRecord, Trash, TrashState,
+    TrashStateRecord, TrashTopicRecord,
 };
 
 /// Both topics are named `logs`.
@@ -193,7 +193,16 @@ fn an_image_keeps_the_topics_and_nothing_of_the_old_brokers() {
     assert_eq!(Vec::from_iter(keys), ["min.insync.replicas", "log.retention.ms"]);
     let remote = Vec::from_iter(image.remote().logs());
     assert_eq!(remote, [(&(LOGS, FIRST), &backup().logs[1].remote)]);
-    assert_eq!(notes.len(), 4, "{notes:?}");
+    assert_eq!(notes.len(), 3, "{notes:?}");
+}
+
+#[test]
+fn the_delay_of_a_deleted_topic_has_no_start_in_a_restored_image() {
+    let mut backup = backup();
+    backup.records.push(TrashStateRecord { id: DELETED, state: TrashState::default() }.into());
+    let Restored { image, .. } = image(&name(), &backup, &to(&[4]));
+    let trashed = image.trash().get(DELETED).expect("it is kept");
+    assert_eq!(image.trash().kept_from(trashed), TimestampMs::NONE);
 }
 
 #[test]

@@ -17,6 +17,9 @@ use super::destination::broker_list;
 /// The age from which a backup looks too old for the default of `remote.backup.interval.ms`.
 const OLD_MS: i64 = 5 * 60_000;
 
+/// The age from which retention may take a noticeable part of a backup.
+const STALE_MS: i64 = 2 * 3_600_000;
+
 /// The width of the labels.
 const INDENT: usize = 12;
 
@@ -131,6 +134,10 @@ impl Report<'_> {
             text += ". An idle cluster writes only one backup an hour; a busy one has records that this backup lacks";
         }
         line(out, "age", &text)?;
+        if age_ms(name, self.now) >= STALE_MS {
+            let text = "the restored brokers soon delete the records that have outlived retention.ms since this backup";
+            line(out, "warning", text)?;
+        }
         let own = clusters.iter().find(|cluster| cluster.id == name.cluster_id);
         let newest = own.map(|cluster| &cluster.backups[0]).filter(|newest| *newest != name);
         if let Some(newest) = newest.filter(|newest| newest.kind == BackupKind::Inconsistent) {

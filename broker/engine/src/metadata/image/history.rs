@@ -35,7 +35,8 @@ pub struct History {
 pub struct TrashState {
     /// The principal that has deleted the topic.
     pub deleted_by: Arc<str>,
-    /// The true time of the deletion, if a clock that was behind has dated it.
+    /// The true time of the deletion, if a clock that was behind has dated it. After a restore from a backup, it is
+    /// [`TimestampMs::NONE`] until a broker has dated it anew.
     pub redated: Option<TimestampMs>,
     /// The brokers that have given up their copies.
     pub dropped: Vec<NodeId>,

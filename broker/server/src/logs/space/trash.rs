@@ -69,7 +69,7 @@ impl Ages {
 /// this process goes by its date: frequent restarts would otherwise keep it for good.
 struct Expiry {
     ages: Ages,
-    /// The deletions from before this process.
+    /// The deletions from before this process. Those that a backup has brought lack a date, and count as new.
     inherited: BTreeSet<Deletion>,
     /// The instant since which the wall clock has been trusted.
     trusted_since: Option<Instant>,
@@ -80,9 +80,10 @@ struct Expiry {
 
 impl Expiry {
     fn new(deletions: &[DatedDeletion]) -> Self {
+        let dated = deletions.iter().filter(|(_, at)| *at != TimestampMs::NONE);
         Self {
             ages: Ages::default(),
-            inherited: deletions.iter().map(|(deletion, _)| *deletion).collect(),
+            inherited: dated.map(|(deletion, _)| *deletion).collect(),
             trusted_since: None,
             deletions: Vec::new(),
             firsts: Vec::new(),
@@ -358,6 +359,17 @@ mod tests {
         assert_eq!(expired(1, None), []);
         assert_eq!(expired(2, Some(TODAY)), []);
         assert_eq!(expired(3, Some(TODAY)), [DELETION]);
+    }
+
+    #[test]
+    fn a_deletion_from_a_backup_counts_from_the_start_of_the_restored_cluster() {
+        let (undated, start) = ([(DELETION, TimestampMs::NONE)], Instant::default());
+        let mut expiry = Expiry::new(&undated);
+        expiry.follow(undated.to_vec(), start);
+        assert_eq!(expiry.misdated(start, TODAY), [(DELETION, TODAY)]);
+        assert_eq!(expiry.expired(start, Some(TODAY), DELAY), []);
+        assert_eq!(expiry.expired(start.after(CORRECTION_WAIT), Some(TODAY), DELAY), []);
+        assert_eq!(expiry.expired(start.after(DELAY), Some(TODAY), DELAY), [DELETION]);
     }
 
     #[test]
