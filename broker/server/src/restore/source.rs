@@ -94,7 +94,9 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
     };
     let whole = Location { key: key.into(), range: 0..bytes };
     let bytes = requests::get(store, &whole).await?;
-    Backup::decode(&bytes).map_err(|error| unreadable(error.to_string()))
+    let backup = Backup::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
+    backup.check().map_err(|why| unreadable(why.into()))?;
+    Ok(backup)
 }
 
 /// An object that is shorter than its name says counts as missing.

@@ -481,3 +481,21 @@ async fn a_backup_that_the_store_lacks_is_refused_without_an_announcement() {
     assert!(matches!(result, Err(RestoreError::NoBackup(_))), "{result:?}");
     assert!(!setup.store.requests.lock().contains(&"put"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_forged_backup_with_the_right_checksum_is_refused() {
+    let changes: [Change; 6] = [
+        |it| it.backup.records.reverse(),
+        |it| it.backup.records.swap(1, 2),
+        |it| it.backup.records.extend_from_within(..1),
+        |it| it.backup.records.insert(0, TrashTopicRecord { id: TOPIC, deleted_at: TIME }.into()),
+        |it| it.backup.logs.reverse(),
+        |it| it.backup.logs[0].tail_start = Offset(i64::MIN),
+    ];
+    for (index, change) in changes.into_iter().enumerate() {
+        let mut setup = varied();
+        change(&mut setup);
+        let result = setup.restore(&MemDisk::new()).await;
+        assert!(matches!(result, Err(RestoreError::Unreadable { .. })), "{index}: {result:?}");
+    }
+}

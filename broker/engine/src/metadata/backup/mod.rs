@@ -1,6 +1,7 @@
 //! A backup: the metadata, the groups' offsets, and the names of the objects with the records. `storage/FORMAT.md` has its layout.
 
 mod assembly;
+mod check;
 mod name;
 
 use bytes::Bytes;
