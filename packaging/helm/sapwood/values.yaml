@@ -57,7 +57,6 @@ serviceAccount:
   annotations: {}
 
 # Fills the empty volumes of a new release from a backup in objectStore.url. Remove it once the cluster runs.
-# Use the old cluster's security.encoderSecret, or enter the passwords of its links again.
 restore:
   # The key of the backup, as `sapwood server restore --dry-run` prints it.
   backup: ""
