@@ -54,7 +54,7 @@ pub struct Upload {
     pub up_to: Offset,
     /// True if an earlier attempt has ended at `up_to`, so that this one must too.
     pub is_repeated: bool,
-    /// True if local records cannot be deleted before this upload, or it is part of a full copy.
+    /// True if local records cannot be deleted before this upload, or a full copy waits for it.
     pub is_awaited: bool,
     /// True if the log is compacted, so that any of these offsets may lack a batch.
     pub is_compacted: bool,
@@ -315,6 +315,8 @@ impl<W: Waiter> Partition<W> {
         if let Some(span) = tier.span.as_mut().filter(is_next) {
             (span.end, tier.next_end) = (run.end, None);
             tier.uploaded.push(run);
+            // No run of a full copy counts before its last one.
+            tier.awaited = tier.awaited.max(tier.copy_end.unwrap_or_default());
         }
     }
 

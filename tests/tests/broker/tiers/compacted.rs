@@ -31,13 +31,19 @@ fn eager_cleaner(properties: &mut Properties) {
 async fn start(folder: &Folder) -> Tiered {
     let tiered = Tiered::start_with(folder, eager_cleaner);
     tiered.log.create(&format!("-p 1 {COMPACTED}"));
-    put(&tiered.log, "gone").await;
+    put_run(&tiered.log, "gone").await;
     await_store(folder, |_, keys| has_value(keys, "gone"));
     tiered
 }
 
 async fn put(log: &Log, key: &'static str) {
     log.client().write([Record::new(Log::topic(), "value").key(key)]).await.expect("a record");
+}
+
+/// Writes a record that fills a run.
+async fn put_run(log: &Log, key: &'static str) {
+    let record = Record::new(Log::topic(), Bytes::from(vec![b'x'; 256 << 10])).key(key);
+    log.client().write([record]).await.expect("a record");
 }
 
 async fn delete(log: &Log, key: &'static str) {
@@ -139,6 +145,7 @@ async fn a_broker_that_no_longer_uploads_removes_tombstones() {
     tiered.log.await_offset(LATEST, 1);
     delete(&tiered.log, "gone").await;
     compact_until_gone(&tiered.log).await;
+    put_run(&tiered.log, "large").await;
 
     // The old run has the value, so it must not be continued.
     let restarted = tiered.broker.restart_with(|properties| folder.configure(properties));
@@ -179,7 +186,7 @@ async fn a_new_leader_continues_the_copy() {
     let mut cluster = cluster.expect("three brokers");
     let mut log = Log::at(cluster.brokers[0].address());
     log.create(&format!("--replica-assignment 1:2 -c min.insync.replicas=1 {COMPACTED}"));
-    put(&log, "before").await;
+    put_run(&log, "before").await;
     await_store(&folder, |_, keys| has_value(keys, "before"));
 
     cluster.brokers[0].kill();

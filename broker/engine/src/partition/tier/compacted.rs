@@ -20,6 +20,10 @@ impl Tier {
         let log = RemoteLog { is_compacted: true, generation, ..RemoteLog::default() };
         let mut tier = Self::new(epoch, log);
         tier.begin_copy(log_end);
+        if old.spans.is_empty() {
+            // Tails back up a small log for far fewer requests, so its first run waits like any other.
+            tier.awaited = Offset::ZERO;
+        }
         tier
     }
 

@@ -138,6 +138,7 @@ fn copied(records: i64) -> (Partition<Woken>, Run, RemoteLog) {
 fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
     let mut partition = synced(10);
     partition.plan_full_copy();
+    assert!(partition.next_upload().is_some_and(|next| !next.is_awaited), "tails are cheaper");
     upload(&mut partition, 4);
     assert!(partition.next_upload().is_some_and(|next| next.is_awaited && next.is_compacted));
     assert_eq!((partition.remote_update(), partition.backed_up_to(None)), (None, Offset(0)));
