@@ -6,7 +6,6 @@ use std::time::Duration;
 const SMALL_RUN_BYTES: u64 = 1 << 20;
 
 const HOUR: Duration = Duration::from_secs(3_600);
-const DAY: Duration = Duration::from_secs(86_400);
 
 /// The records that are [ready](super::Upload) for an upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,12 +19,15 @@ pub struct PendingRecords {
 }
 
 impl PendingRecords {
+    /// The age at which a run of any size is due.
+    pub const AGE_MAX: Duration = Duration::from_secs(86_400);
+
     /// Returns the time until a run is due, unless more records arrive. `object_bytes` is the size of a full run.
     pub fn wait(&self, object_bytes: u64) -> Duration {
         let age_max = match self.bytes {
             bytes if bytes >= object_bytes => Duration::ZERO,
             SMALL_RUN_BYTES.. => HOUR,
-            _ => DAY,
+            _ => Self::AGE_MAX,
         };
         age_max.saturating_sub(self.age).min(self.awaited_in.unwrap_or(Duration::MAX))
     }

@@ -8,7 +8,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use storage::remote::{Generation, RemoteLog, RemoteUpdate, Run};
 
 use super::Tier;
-use crate::partition::{Partition, Waiter};
+use crate::partition::{Partition, PendingRecords, Waiter};
 
 /// The size below which runs are not worth replacing.
 const REPLACED_BYTES_MIN: u64 = 64 << 10;
@@ -81,8 +81,12 @@ impl<W: Waiter> Partition<W> {
         self.tier().map_or(counted, |tier| counted.min(tier.position(self.log.start_offset())))
     }
 
-    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then.
-    pub fn await_upload(&mut self, up_to: Offset) {
+    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then. There is no hurry
+    /// if they stay until a run is due anyway.
+    pub fn await_upload(&mut self, up_to: Offset, delete_retention_ms: i64) {
+        if delete_retention_ms >= PendingRecords::AGE_MAX.as_millis() as i64 {
+            return;
+        }
         if let Some(tier) = self.tier.as_deref_mut().filter(|tier| tier.log.is_compacted) {
             tier.awaited = tier.awaited.max(up_to);
         }

@@ -152,6 +152,16 @@ fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
 }
 
 #[test]
+fn the_cleaner_hurries_a_run_only_for_tombstones_that_expire_within_a_day() {
+    let mut partition = synced(10);
+    partition.plan_full_copy();
+    for (delete_retention_ms, is_awaited) in [(86_400_000, false), (86_399_999, true)] {
+        partition.await_upload(Offset(5), delete_retention_ms);
+        assert_eq!(partition.next_upload().map(|next| next.is_awaited), Some(is_awaited));
+    }
+}
+
+#[test]
 fn a_compacted_log_has_no_history() {
     let (mut partition, run, remote) = copied(10);
     partition.note_listing(run.span.epoch, remote.end(), vec![run]);

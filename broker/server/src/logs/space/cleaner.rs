@@ -320,7 +320,7 @@ impl Cleaner<'_> {
     fn settle(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
         let hosted = &job.hosted;
         match is_served(hosted).and(result) {
-            Ok(Some(point)) if point > job.dirty_range.from => self.note(hosted, point),
+            Ok(Some(point)) if point > job.dirty_range.from => self.note(job, point),
             Ok(_) | Err(CompactError::Stopped) => Outcome::Postponed,
             // Retention has deleted the segment in the meantime.
             Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => {
@@ -359,11 +359,11 @@ impl Cleaner<'_> {
         }
     }
 
-    fn note(&self, hosted: &HostedPartition, point: Offset) -> Outcome {
+    fn note(&self, Job { hosted, config, .. }: &Job, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(mut partition) if partition.is_in_service() => {
                 // The next round can then remove the tombstones that this one has seen.
-                partition.await_upload(point);
+                partition.await_upload(point, config.delete_retention_ms);
                 self.partitions.dirs[hosted.log_dir()].note_cleaner_point(&hosted.id, point);
             }
             _ => return Outcome::Postponed,
