@@ -198,8 +198,12 @@ impl<W: Waiter> Partition<W> {
         !remote.is_compacted && self.diverges_from(remote)
     }
 
-    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end.
+    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end. No log
+    /// continues a compacted one without a span, whose start may stem from other records.
     pub fn diverges_from(&self, remote: &RemoteLog) -> bool {
+        if remote.is_compacted && remote.spans.is_empty() {
+            return true;
+        }
         let end = remote.end();
         let overlaps = !remote.spans.is_empty() && self.log.start_offset() < end;
         let last = overlaps.then(|| self.log.epochs().epoch_at(Offset(end.get() - 1))).flatten();

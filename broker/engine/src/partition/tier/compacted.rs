@@ -92,8 +92,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns whether the remote log is a compacted copy of this one. Without a span, nothing shows that.
+    /// Returns whether the remote log is a compacted copy of this one.
     pub(super) fn continues(&self, remote: &RemoteLog) -> bool {
-        remote.is_compacted && !remote.spans.is_empty() && !self.diverges_from(remote)
+        remote.is_compacted && !self.diverges_from(remote)
     }
 }

@@ -182,6 +182,14 @@ fn a_new_leader_continues_the_runs_of_a_compacted_log() {
     assert_eq!((remote.spans.len(), remote.generation.bytes), (2, 8 * BATCH_BYTES));
 }
 
+/// After an unclean election, its start would hide the first records of this log from the backup.
+#[test]
+fn no_log_continues_a_compacted_one_whose_runs_have_expired() {
+    let (mut other, ..) = copied(6);
+    trim(&mut other, 6).expect("allowed");
+    assert!(synced(10).diverges_from(&commit(&mut other)));
+}
+
 #[test]
 fn bloated_runs_are_replaced_and_become_garbage() {
     let (mut partition, replaced, mut old) = copied(10);
