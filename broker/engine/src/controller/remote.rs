@@ -56,7 +56,10 @@ structs! {
 }
 
 pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
-    check_feature(draft.image())?;
+    // Giving up needs no feature. A compacted log keeps its tombstones until then, even if the store has never answered.
+    if request.proposals.iter().any(|it| it.update.is_some()) {
+        check_feature(draft.image())?;
+    }
     for &RemoteProposal { partition: key, leader_epoch, update } in &request.proposals {
         let (image, (topic_id, partition)) = (draft.image(), key);
         let Some(topic) = image.topics().by_id(topic_id) else { continue };
