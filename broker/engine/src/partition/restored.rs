@@ -6,7 +6,7 @@
 
 use protocol::batch::RecordBatch;
 use protocol::control::EndTransactionMarker;
-use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
+use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 use storage::producer::Origin;
 
 use super::{AppendError, Partition, Waiter};
@@ -45,6 +45,11 @@ impl<W: Waiter> Partition<W> {
             self.held.retain(|id| *id != producer.id);
         }
         Ok(are_ended)
+    }
+
+    /// Returns the producers whose old transactions get their markers from the history, not from a coordinator.
+    pub fn held_producers(&self) -> &[ProducerId] {
+        &self.held
     }
 
     /// Returns whether these batches must wait for the marker of an old transaction.

@@ -171,6 +171,7 @@ async fn report(
     if !bucket.is_own() {
         confirmation::check(broker, bucket).await?;
     }
+    report.held = logs.iter().flat_map(LogCut::held).collect();
     let mut tails = broker.backups.cuts.tails.lock().await;
     (report.logs, report.tails) = tails.write(&broker.partitions, chain, logs).await;
     let encode = move || {

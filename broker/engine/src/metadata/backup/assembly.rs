@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 use storage::remote::{RemoteUpdate, TailName};
 
 use super::{Backup, BackupKind, CoordinatorBackup, Coverage, LogBackup};
@@ -20,12 +20,14 @@ pub struct BrokerReport {
     pub coordinators: Vec<CoordinatorBackup>,
     /// The partitions and the epochs of its transaction coordinators in which no commit was under way meanwhile.
     pub quiet: Vec<(PartitionIndex, LeaderEpoch)>,
+    /// The transactions that were open in its undeleted partitions, and whose markers no coordinator waits for.
+    pub held: Vec<(Key, ProducerId)>,
     /// All tails that it has written in this chain.
     pub tails: Vec<TailName>,
 }
 
 structs! {
-    BrokerReport { logs, coordinators, quiet, tails }
+    BrokerReport { logs, coordinators, quiet, held, tails }
 }
 
 /// A backup that may lack partitions and coordinators.
@@ -47,7 +49,8 @@ impl Assembly {
         is_backed_up: impl Fn(&TopicName) -> bool,
     ) -> Self {
         let (mut this, mut reported) = (Self::default(), Reported::default());
-        for BrokerReport { logs, coordinators, quiet, tails } in reports {
+        for BrokerReport { logs, coordinators, quiet, held, tails } in reports {
+            this.check_missed_markers(image, &held);
             reported.logs.extend(logs.into_iter().map(|it| ((it.partition, it.leader_epoch), it)));
             for it in coordinators {
                 reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
@@ -111,6 +114,21 @@ impl Assembly {
         for (index, partition) in topic.numbered() {
             if !reported.quiet.contains(&(index, partition.leader_epoch)) {
                 self.note_flaw(topic, index, "has committed a transaction, or has not reported");
+            }
+        }
+    }
+
+    /// A commit is complete once the history of an undeleted topic has its marker. The leader writes that marker later.
+    fn check_missed_markers(&mut self, image: &Image, held: &[(Key, ProducerId)]) {
+        for &((id, index), producer) in held {
+            let lacks_commit =
+                image.trash().history(id).is_some_and(|it| it.has_commit(producer, index));
+            if let Some(topic) = image.topics().by_id(id).filter(|_| lacks_commit) {
+                self.note_flaw(
+                    topic,
+                    index,
+                    "has yet to write a commit that it missed in the trash",
+                );
             }
         }
     }

@@ -1,9 +1,12 @@
-use protocol::ids::{NodeId, TimestampMs};
+use protocol::ids::{NodeId, ProducerId, TimestampMs};
 use storage::remote::{RemoteUpdate, Span, SpanId};
 use uuid::Uuid;
 
 use super::*;
-use crate::metadata::{ClusterRecord, PartitionRecord, RemoteLogRecord, TopicRecord};
+use crate::metadata::{
+    ClusterRecord, MissedMarker, MissedMarkerRecord, PartitionRecord, RemoteLogRecord, TopicRecord,
+    TrashState, TrashStateRecord,
+};
 
 const LOGS: (TopicId, PartitionIndex) = (TopicId(Uuid::from_u128(1)), PartitionIndex(0));
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
@@ -56,6 +59,7 @@ fn report() -> BrokerReport {
         logs: vec![log],
         coordinators: vec![coordinator],
         quiet: vec![(PartitionIndex(0), EPOCH)],
+        held: Vec::new(),
         tails: vec![TailName { chain: CHAIN, node: NODE, number: 6, directory_bytes: 70 }],
     }
 }
@@ -115,6 +119,25 @@ fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
         flaw(&mut report);
         assert_eq!(kind(report), BackupKind::Inconsistent, "{number}");
     }
+}
+
+#[test]
+fn an_old_transaction_of_an_undeleted_topic_is_a_flaw_only_once_it_has_committed() {
+    let ((id, partition), producer) = (LOGS, ProducerId(8));
+    let undeleted =
+        image(40).apply(&[TrashStateRecord { id, state: TrashState::default() }.into()]);
+    let ended = |commits| {
+        let partitions = vec![partition];
+        let marker = MissedMarker { producer, epoch: 0, bumps_epoch: false, commits, partitions };
+        undeleted.apply(&[MissedMarkerRecord { id, epoch: LeaderEpoch(1), marker }.into()])
+    };
+    let kind = |image: &Image, held| {
+        Assembly::new(image, vec![BrokerReport { held, ..report() }], |_| true).kind()
+    };
+    assert_eq!(kind(&undeleted, vec![(LOGS, producer)]), BackupKind::Consistent);
+    assert_eq!(kind(&ended(false), vec![(LOGS, producer)]), BackupKind::Consistent);
+    assert_eq!(kind(&ended(true), vec![(LOGS, producer)]), BackupKind::Inconsistent);
+    assert_eq!(kind(&ended(true), Vec::new()), BackupKind::Consistent);
 }
 
 #[test]

@@ -103,6 +103,12 @@ impl History {
         })
     }
 
+    /// Returns whether it has a commit of a producer in a partition.
+    pub fn has_commit(&self, producer: ProducerId, partition: PartitionIndex) -> bool {
+        let mut own = self.markers.range(move |key| key.0.cmp(&producer));
+        own.any(|(_, marker)| marker.commits && marker.partitions.contains(&partition))
+    }
+
     /// Returns whether the next marker of a producer belongs here. `name` is the topic's name, unless it is in the trash.
     pub(super) fn lacks_marker(&self, producer: ProducerId, name: Option<&TopicName>) -> bool {
         name.is_none_or(|name| self.is_renamed(name))

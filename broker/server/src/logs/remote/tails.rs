@@ -77,7 +77,7 @@ impl Tails {
         let (chain, services) = (self.chain, &partitions.services);
         let mut earlier = std::mem::take(&mut self.sent);
         let (mut logs, mut unsent) = (Vec::with_capacity(cuts.len()), Vec::new());
-        for LogCut { mut log, tail } in cuts {
+        for LogCut { mut log, tail, .. } in cuts {
             if let Some((hosted, excerpt)) = tail {
                 let (origin, start) = ((log.leader_epoch, excerpt.truncations()), log.tail_start);
                 let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use engine::metadata::backup::{Coverage, LogBackup};
-use protocol::ids::TopicName;
+use protocol::ids::{ProducerId, TopicName};
 use storage::log::Excerpt;
 use storage::remote::RemoteUpdate;
 
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{HostedPartition, Key};
 use crate::logs::remote::proposals::current_epoch;
 use crate::logs::remote::upload::is_uploaded;
 
@@ -20,6 +20,14 @@ pub(crate) struct LogCut {
     pub(super) log: LogBackup,
     /// Its records after the runs, if it has any.
     pub(super) tail: Option<(Arc<HostedPartition>, Excerpt)>,
+    held: Vec<ProducerId>,
+}
+
+impl LogCut {
+    /// Returns the transactions that still lacked their markers from the history of an undeleted topic.
+    pub(crate) fn held(&self) -> impl Iterator<Item = (Key, ProducerId)> {
+        self.held.iter().map(|producer| (self.log.partition, *producer))
+    }
 }
 
 impl Partitions {
@@ -66,7 +74,7 @@ impl Partitions {
         if !is_backed_up {
             let log =
                 LogBackup::of_runs((key, leader_epoch), Some(&remote), end, Coverage::Excluded);
-            return Some(LogCut { log, tail: None });
+            return Some(LogCut { log, tail: None, held: Vec::new() });
         }
         if partition.log().suspect_from().is_some() {
             return None;
@@ -85,6 +93,7 @@ impl Partitions {
                 coverage,
             },
             tail: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
+            held: partition.held_producers().to_vec(),
         })
     }
 }
