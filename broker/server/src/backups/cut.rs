@@ -9,20 +9,22 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::ApiError;
-use engine::metadata::backup::BrokerReport;
+use engine::metadata::Image;
+use engine::metadata::backup::{BrokerReport, Coverage, LogBackup};
 use engine::metadata::codec::Field;
 use parking_lot::Mutex;
 use protocol::ErrorCode;
 use protocol::extension::TakeBackup;
-use protocol::ids::TopicName;
+use protocol::ids::{LeaderEpoch, Offset, TopicName};
 use tokio::time::{Instant, timeout};
-use uuid::Uuid;
 
 use super::{compute, confirmation, panicked, require_bucket};
 use crate::Broker;
 use crate::coordinators::commit_hold::CommitHold;
+use crate::logs::hosted::Topics;
 use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::tails::{LogCut, Tails};
+use crate::logs::remote::upload::is_uploaded;
 
 /// The topic of a schema registry. It is noted last, so that a backup has the schema of each record.
 const SCHEMAS: &str = "_schemas";
@@ -64,6 +66,8 @@ pub(super) struct Cuts {
     tails: tokio::sync::Mutex<Tails>,
     /// The number of probes that have found a change.
     changes: AtomicU64,
+    /// The image with which the last cut began.
+    image: Mutex<Option<Arc<Image>>>,
 }
 
 #[derive(Debug)]
@@ -73,6 +77,10 @@ struct Cut {
     /// The last step that has ended.
     step: Step,
     hold: Option<CommitHold>,
+    /// The image with which the previous cut began.
+    earlier: Option<Arc<Image>>,
+    /// The partitions that were open in [`Step::Ends`].
+    hosted: Topics,
     logs: Vec<LogCut>,
     report: BrokerReport,
 }
@@ -101,7 +109,7 @@ pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<B
             Step::Probe => probe(broker).await,
             Step::Report => {
                 let cut = broker.backups.cuts.take(request.attempt, step)?;
-                report(broker, bucket, request.chain, cut).await
+                report(broker, bucket, &request, cut).await
             }
             _ => advance(broker, &request, step).await.map(|()| Bytes::new()),
         }
@@ -132,16 +140,25 @@ async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Resu
     Ok(())
 }
 
-async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
-    // An older image may name runs that the last sweep has deleted.
+/// Returns an image that has the planner's last round.
+async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
     let (mut images, round) = (broker.controller.subscribe(), request.round.cast_unsigned());
     let is_fresh = images.wait_for(|image| image.remote().last_number() >= round);
     drop(is_fresh.await);
+    broker.image()
+}
+
+async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
+    // An older image may name runs that the last sweep has deleted.
+    let image = fresh_image(broker, request).await;
+    let earlier = broker.backups.cuts.image.lock().replace(image);
     Cut {
         attempt: request.attempt,
         began: Instant::now(),
         step: Step::Hold,
         hold: Some(broker.hold_commits().await),
+        earlier,
+        hosted: Topics::default(),
         logs: Vec::new(),
         report: BrokerReport::default(),
     }
@@ -150,6 +167,9 @@ async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
 /// Blocks.
 fn note(broker: &Broker, mut cut: Cut, step: Step) -> Cut {
     let is_schemas = |topic: &TopicName| topic.as_str() == SCHEMAS;
+    if step == Step::Ends {
+        cut.hosted = Topics::clone(&broker.partitions.registry.topics());
+    }
     match step {
         Step::Offsets => cut.report.coordinators = broker.back_up_coordinators(),
         Step::Ends => cut.logs = broker.partitions.cut_logs(|topic| !is_schemas(topic)),
@@ -164,20 +184,49 @@ fn note(broker: &Broker, mut cut: Cut, step: Step) -> Cut {
 async fn report(
     broker: &Arc<Broker>,
     bucket: &Bucket,
-    chain: Uuid,
-    Cut { logs, mut report, .. }: Cut,
+    request: &TakeBackup,
+    Cut { earlier, hosted, logs, mut report, .. }: Cut,
 ) -> Result<Bytes, ApiError> {
     // The first backup of the cluster may have arrived since the last listing.
     if !bucket.is_own() {
         confirmation::check(broker, bucket).await?;
     }
+    // An older image only lacks some new partitions.
+    let image = timeout(Step::Hold.limit(), fresh_image(broker, request))
+        .await
+        .unwrap_or_else(|_| broker.image());
     report.held = logs.iter().flat_map(LogCut::held).collect();
     let mut tails = broker.backups.cuts.tails.lock().await;
-    (report.logs, report.tails) = tails.write(&broker.partitions, chain, logs).await;
+    (report.logs, report.tails) = tails.write(&broker.partitions, request.chain, logs).await;
+    let this = Arc::clone(broker);
     let encode = move || {
+        if let Some(earlier) = earlier {
+            report.logs.extend(unopened(&this, &earlier, &image, &hosted));
+        }
         let mut out = Vec::new();
         report.put(&mut out);
         out.into()
     };
     compute(broker, encode).await
+}
+
+/// Returns the new partitions whose first leader is this broker, and which it had not opened at the cut. They were empty then. Without
+/// them, a client that keeps creating topics would make every backup inconsistent.
+fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
+    let mut logs = Vec::new();
+    for topic in image.topics().iter().filter(|it| it.name.as_str() != SCHEMAS) {
+        let (known, open) = (earlier.topics().by_id(topic.id), hosted.by_id(topic.id));
+        for (index, partition) in topic.numbered() {
+            if known.is_none_or(|it| it.partition(index).is_none())
+                && open.is_none_or(|it| it.partition(index).is_none())
+                && partition.leader == Some(broker.node_id)
+                && partition.leader_epoch == LeaderEpoch(0)
+                && is_uploaded(&topic.name, &broker.partitions.resolve_topic(image, &topic.name))
+            {
+                let place = ((topic.id, index), partition.leader_epoch);
+                logs.push(LogBackup::of_runs(place, None, Offset::ZERO, Coverage::Complete));
+            }
+        }
+    }
+    logs
 }
