@@ -125,13 +125,13 @@ impl Reading {
     }
 }
 
-/// Waits until each loaded coordinator has been without a commit under way.
+/// Waits until no loaded coordinator has a commit under way. One that had none may still get one that has just passed the gate.
 async fn drain(transactions: &Transactions) {
     let mut steps = transactions.changed.subscribe();
-    for coordinator in transactions.all() {
-        while coordinator.inspect(txn::Coordinator::completed_commits) == Some(None) {
-            steps.changed().await.expect("the coordinators hold the sender");
-        }
+    let is_committing =
+        |it: &Arc<Running>| it.inspect(txn::Coordinator::completed_commits) == Some(None);
+    while transactions.all().iter().any(is_committing) {
+        steps.changed().await.expect("the coordinators hold the sender");
     }
 }
 
