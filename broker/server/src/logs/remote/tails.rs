@@ -77,7 +77,7 @@ impl Tails {
         let (chain, services) = (self.chain, &partitions.services);
         let mut earlier = std::mem::take(&mut self.sent);
         let (mut logs, mut unsent) = (Vec::with_capacity(cuts.len()), Vec::new());
-        for LogCut { mut log, tail, .. } in cuts {
+        for LogCut { mut log, tail, last_stable, .. } in cuts {
             if let Some((hosted, excerpt)) = tail {
                 let (origin, start) = ((log.leader_epoch, excerpt.truncations()), log.tail_start);
                 let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));
@@ -85,7 +85,13 @@ impl Tails {
                 let sent = sent.unwrap_or_else(begin);
                 log.series = Some(Series { chain, node: services.node_id, number: sent.number });
                 if sent.end < log.end {
-                    unsent.push(Unsent::new(hosted, excerpt, sent.number, sent.end..log.end));
+                    unsent.push(Unsent::new(
+                        hosted,
+                        excerpt,
+                        sent.number,
+                        sent.end..log.end,
+                        last_stable,
+                    ));
                 }
                 self.sent.insert(log.partition, sent);
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use engine::metadata::backup::{Coverage, LogBackup};
-use protocol::ids::{ProducerId, TopicName};
+use protocol::ids::{Offset, ProducerId, TopicName};
 use storage::log::Excerpt;
 use storage::remote::RemoteUpdate;
 
@@ -20,6 +20,8 @@ pub(crate) struct LogCut {
     pub(super) log: LogBackup,
     /// Its records after the runs, if it has any.
     pub(super) tail: Option<(Arc<HostedPartition>, Excerpt)>,
+    /// No run can pass this offset.
+    pub(super) last_stable: Offset,
     held: Vec<ProducerId>,
 }
 
@@ -71,10 +73,11 @@ impl Partitions {
         }
         // The high watermark of a new leader may lie before committed records.
         let end = offsets.end;
+        let last_stable = offsets.last_stable;
         if !is_backed_up {
             let log =
                 LogBackup::of_runs((key, leader_epoch), Some(&remote), end, Coverage::Excluded);
-            return Some(LogCut { log, tail: None, held: Vec::new() });
+            return Some(LogCut { log, tail: None, last_stable, held: Vec::new() });
         }
         if partition.log().suspect_from().is_some() {
             return None;
@@ -93,6 +96,7 @@ impl Partitions {
                 coverage,
             },
             tail: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
+            last_stable,
             held: partition.held_producers().to_vec(),
         })
     }

@@ -28,6 +28,7 @@ pub(super) struct Unsent {
     excerpt: Excerpt,
     series: u64,
     offsets: Range<Offset>,
+    last_stable: Offset,
 }
 
 impl Unsent {
@@ -36,8 +37,9 @@ impl Unsent {
         excerpt: Excerpt,
         series: u64,
         offsets: Range<Offset>,
+        last_stable: Offset,
     ) -> Self {
-        Self { log_dir: hosted.log_dir(), hosted, excerpt, series, offsets }
+        Self { log_dir: hosted.log_dir(), hosted, excerpt, series, offsets, last_stable }
     }
 
     /// Finds the first batch. Returns `None` if the log cannot be read. Blocks.
@@ -50,6 +52,11 @@ impl Unsent {
     /// Returns the size of the batches, once they are [located](Self::locate).
     pub(super) fn bytes(&self) -> u64 {
         self.excerpt.bytes_left()
+    }
+
+    /// Estimates the part of that size which runs can take. The rest waits for an open transaction, and only tails can have it.
+    pub(super) fn stable_bytes(&self) -> u64 {
+        part_before(self.last_stable, &self.offsets, self.bytes())
     }
 
     /// Returns whether all batches were read.
@@ -93,8 +100,14 @@ impl Unsent {
     }
 }
 
+/// Returns the share of `bytes` that lies before an offset, if all records have the same size.
+fn part_before(offset: Offset, all: &Range<Offset>, bytes: u64) -> u64 {
+    let count = |end: Offset| u128::try_from(end.get() - all.start.get()).unwrap_or(0);
+    let part = u128::from(bytes) * count(offset.min(all.end)) / count(all.end).max(1);
+    u64::try_from(part).unwrap_or(bytes)
+}
+
 /// Removes the partitions that are *behind*: their tails would only compete with the runs that are about to have the same records.
-/// Sorts the others by size.
 pub(super) fn drop_behind<T>(all: &mut Vec<T>, bytes: impl Fn(&T) -> u64, run_bytes: u64) {
     all.sort_by_cached_key(&bytes);
     let mut excess = 0;
@@ -112,6 +125,12 @@ mod tests {
     fn kept(mut sizes: Vec<u64>) -> Vec<u64> {
         drop_behind(&mut sizes, |size| *size << 20, 32 << 20);
         sizes
+    }
+
+    #[test]
+    fn records_after_an_open_transaction_do_not_make_a_partition_behind() {
+        let part = |stable| part_before(Offset(stable), &(Offset(10)..Offset(20)), 1_000);
+        assert_eq!([5, 10, 13, 20, 25].map(part), [0, 0, 300, 1_000, 1_000]);
     }
 
     #[test]

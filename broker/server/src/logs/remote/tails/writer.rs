@@ -54,7 +54,8 @@ struct Piece {
 /// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a partition that cannot be read.
 pub(super) async fn run(uploader: &Uploader, tails: &mut Tails, unsent: Vec<Unsent>) {
     let mut located = locate(&uploader.partitions, unsent).await;
-    drop_behind(&mut located, Unsent::bytes, object_bytes(&uploader.partitions));
+    drop_behind(&mut located, Unsent::stable_bytes, object_bytes(&uploader.partitions));
+    located.sort_by_cached_key(Unsent::bytes);
     let waiting = tokio::sync::Mutex::new(by_log_dir(located));
     let writer = Writer { uploader, tails: Mutex::new(tails), waiting };
     let mut workers = FuturesUnordered::new();
