@@ -609,6 +609,14 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodForeignBackup"}', value: 1}]}
 
+  - name: one sweep fails, and later all do
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_remote_failed_sweeps{job="sapwood", instance="a"}', values: 1x19 3x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSweepFailing"}', value: 1}]}
+
   - name: a run is missing
     interval: 1m
     input_series:

@@ -516,6 +516,15 @@ groups:
           description: No records are deleted there, so it grows. Run `sapwood cluster backups` to see the other cluster.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodforeignbackup{{ end }}'
 
+      - alert: SapwoodSweepFailing
+        expr: max by (job, namespace, cluster) (sapwood_remote_failed_sweeps) > 2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The sweep of the object store keeps failing
+          description: No records are deleted there, so it grows. The log of the live broker with the lowest id has the reason.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodsweepfailing{{ end }}'
+
       - alert: SapwoodRemoteRecordsMissing
         expr: sum by (job, namespace, cluster) (increase(sapwood_remote_missing_runs_total[15m])) > 0
         labels: {severity: critical}

@@ -43,7 +43,7 @@ use self::cut::Cuts;
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
-use crate::telemetry::rows::{BACKUP_AGE, FOREIGN_BACKUPS, STORE_UNCONFIRMED};
+use crate::telemetry::rows::{BACKUP_AGE, FAILED_SWEEPS, FOREIGN_BACKUPS, STORE_UNCONFIRMED};
 
 /// The number of small requests that one task sends to the store at once.
 const REQUESTS_MAX: usize = 16;
@@ -55,6 +55,8 @@ pub(crate) struct Backups {
     current_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,
+    /// The number of sweeps in a row that have failed.
+    failed_sweeps: AtomicUsize,
     /// Lets one request of an operator use the store at a time.
     turn: tokio::sync::Mutex<()>,
     read_access: tokio::sync::Mutex<ReadAccess>,
@@ -67,6 +69,7 @@ impl Broker {
         let age_ms = self.backup_age_ms().unwrap_or(0);
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
         page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
+        page.sample(&FAILED_SWEEPS, &[], self.backups.failed_sweeps.load(Ordering::Relaxed) as f64);
         let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_own());
         page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
     }

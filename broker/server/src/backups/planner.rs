@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::ApiError;
@@ -100,17 +101,28 @@ impl Planner {
         {
             self.swept_at = date;
             match sweep::find_garbage(&self.broker, &self.bucket, &mut self.chain).await {
+                Ok(garbage) if garbage.is_empty() => self.note_sweep(true),
                 Ok(garbage) => self.garbage = garbage,
                 Err(error) => {
-                    warn!(error = %error.message, "the sweep has stopped, and deletes nothing")
+                    warn!(error = %error.message, "the sweep has stopped, and deletes nothing");
+                    self.note_sweep(false);
                 }
             }
         }
         if !self.garbage.is_empty() {
             let objects = sweep::delete(&self.bucket, &mut self.garbage, self.next_round).await;
             info!(objects, left = self.garbage.len(), "deleted unneeded objects from the store");
+            self.note_sweep(objects > 0);
         }
         Ok(())
+    }
+
+    fn note_sweep(&self, has_worked: bool) {
+        let failed = &self.broker.backups.failed_sweeps;
+        failed.store(
+            if has_worked { 0 } else { failed.load(Ordering::Relaxed) + 1 },
+            Ordering::Relaxed,
+        );
     }
 
     /// Takes a backup, unless the last one is still current.
@@ -235,5 +247,6 @@ impl Planner {
 impl Drop for Planner {
     fn drop(&mut self) {
         *self.broker.backups.current_at.lock() = None;
+        self.broker.backups.failed_sweeps.store(0, Ordering::Relaxed);
     }
 }
