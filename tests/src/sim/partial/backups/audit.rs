@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use engine::metadata::backup::{Backup, BackupKind, BackupName};
+use storage::remote::RunName;
 use tokio::time::Instant;
 
 use super::archive::Archive;
@@ -99,8 +100,16 @@ impl Audit {
     }
 }
 
+/// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its two runs will do.
 pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
-    let lost = Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key)));
+    let place = |key: &str| {
+        RunName::parse(key).map(|it| (it.partition, it.run.span, it.run.first, it.run.end))
+    };
+    let has_twin = |lost: &str| {
+        place(lost).is_some()
+            && keys.iter().any(|it| place(it) == place(lost) && world.bucket.has(it))
+    };
+    let lost = Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key) && !has_twin(key)));
     ensure!(lost.is_empty(), "the store has lost {lost:?}");
     Ok(())
 }

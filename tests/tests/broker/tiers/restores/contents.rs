@@ -126,6 +126,12 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     let old = Tiered::start(&folder);
     old.log.create("-p 1");
     old.log.write(0..END);
+    let has_runs = || {
+        let topic: Value =
+            serde_json::from_str(&old.log.run("topic describe logs -o json")).ok()?;
+        (topic[0]["store"][0]["remote_end_offset"] == HISTORY).then_some(())
+    };
+    wait::until_slowly("the runs", LIMIT, has_runs).expect("they count");
     old.lose();
     let (mut new, _) = Tiered::restored(&folder, "");
     new.log.run("cluster backups claim -y");
