@@ -24,6 +24,11 @@ SLACK_SECONDS = 0.02
 Transfer = collections.namedtuple("Transfer", "method key size began ended")
 
 
+def yield_processors():
+    """Lets this thread, and the programs that it starts, run only on idle processors. They stand for other machines."""
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+
+
 class Link:
     """Spaces transfers so that they stay within a bandwidth."""
 
@@ -94,6 +99,7 @@ class Request(http.server.BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def handle(self):
+        yield_processors()
         with contextlib.suppress(ConnectionError):  # The broker has stopped.
             super().handle()
 

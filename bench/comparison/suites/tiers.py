@@ -9,6 +9,7 @@ and 2.2 GB, a hundred times its local tail, is uploaded once for all parts.
 
 The consumers are those of `sapwood bench` with Logstash's settings, except for its socket buffers. The targets are 80 %
 of the store's rate, twice the producer's quiet p99, and 100 MB beyond the cache. Memory excludes mapped segments.
+The store and the consumers run only on idle processors, so that the producer waits for the broker, and not for them.
 
 `startup` and `throughput` with --earlier show the cost to a broker without a URL.
 """
@@ -24,7 +25,7 @@ from ..loads import GB, bench, command, new_name
 from ..machine import await_calm_disk, level_ground
 from ..options import fixed, scaled
 from ..programs import background, run
-from ..store import Store
+from ..store import Store, yield_processors
 
 BROKERS = ["sapwood"]
 ROUNDS = 1
@@ -96,7 +97,7 @@ def upload(trial):
 
 def with_peak_memory(broker, work):
     """Returns the result of `work`, and the broker's greatest anonymous memory meanwhile."""
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+    with concurrent.futures.ThreadPoolExecutor(1, initializer=yield_processors) as pool:
         running, peak = pool.submit(work), broker.resident("RssAnon")
         while not running.done():
             peak = max(peak, broker.resident("RssAnon"))
