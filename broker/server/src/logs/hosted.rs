@@ -60,6 +60,8 @@ pub struct HostedPartition {
     pub(crate) scrutiny: Mutex<Scrutiny>,
     pub(crate) producer_charges: Mutex<ProducerCharges>,
     pub(super) oversized: Oversized,
+    /// True if the cleaner has warned that its history prevents its compaction.
+    pub(super) has_history_warning: AtomicBool,
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
     pub(super) probed: Mutex<(Offset, Offset)>,
@@ -201,6 +203,7 @@ impl HostedPartition {
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
             probed: Mutex::default(),
+            has_history_warning: AtomicBool::new(false),
             has_void_listing: AtomicBool::new(false),
             enrolment: agendas.enrol(hosted),
             monitors,

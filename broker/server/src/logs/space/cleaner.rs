@@ -168,6 +168,24 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
     }
 }
 
+/// Warns once if this broker leads a log that cannot be compacted, because only the store has its older records.
+fn warn_of_history(hosted: &HostedPartition) {
+    let Ok(partition) = hosted.lock_briefly() else { return };
+    let (is_leader, offsets) = (partition.leader().is_ok(), partition.offsets());
+    drop(partition);
+    if is_leader
+        && offsets.start < offsets.local_start
+        && !hosted.has_history_warning.swap(true, Ordering::Relaxed)
+    {
+        warn!(
+            partition = %hosted.id,
+            local_start = %offsets.local_start,
+            "a log is not compacted while its older records are only in the object store. Save them with `sapwood topic dump`, and \
+             delete those before local_start with `sapwood topic trim`; or copy the topic to a new compacted one"
+        );
+    }
+}
+
 impl Cleaner<'_> {
     /// Selects the log that most needs compaction, and marks it as taken.
     fn dirtiest(&self) -> Option<Job> {
@@ -194,6 +212,8 @@ impl Cleaner<'_> {
                 && image.remote().log(visit.hosted.key()).is_none_or(|log| log.is_compacted)
             {
                 jobs.extend(self.job(&visit));
+            } else if !is_linked {
+                warn_of_history(&visit.hosted);
             }
         }
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();

@@ -6,7 +6,7 @@ use std::fs;
 use client::producer::Record;
 use protocol::ids::{Offset, TopicName};
 use sapwood_tests::fixtures::logins::{login, with};
-use sapwood_tests::fixtures::restores::restore_cluster;
+use sapwood_tests::fixtures::restores::{restore, restore_cluster};
 use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST, await_backup};
 use sapwood_tests::process::{
     Cluster, NewCluster, has_each_number_once, run_sapwood, wait, write_numbers,
@@ -133,13 +133,21 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     };
     wait::until_slowly("the runs", LIMIT, has_runs).expect("they count");
     old.lose();
-    let (mut new, _) = Tiered::restored(&folder, "");
+    let mut new = Tiered::start_with(&folder, |properties| {
+        restore(properties.set("log.cleaner.backoff.ms", "100"), "");
+    });
     new.log.run("cluster backups claim -y");
     new.log.await_retention().await;
     new.await_sweeps();
     new.crash_and_restart();
     assert!(new.log.offset(EARLIEST_LOCAL) > 0);
     new.log.assert_has(0..END).await;
+
+    new.log.run("topic alter logs -c cleanup.policy=compact");
+    let warnings = || new.broker.output().matches("a log is not compacted while").count();
+    wait::until("the warning", LIMIT, || (warnings() > 0).then_some(())).expect("it is logged");
+    new.await_sweeps();
+    assert_eq!(warnings(), 1);
 }
 
 /// Returns the last value of each key, and the number of records.
