@@ -21,6 +21,10 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 
+/// The end of each warning while the store has foreign backups.
+const FOREIGN_ADVICE: &str = "The store has backups of another cluster. If this is a rehearsal, set remote.store.read.only=true. Run \
+                              `sapwood cluster backups claim` only if that cluster is gone for good: it takes over those backups";
+
 struct Watch {
     broker: Arc<Broker>,
     bucket: Arc<Bucket>,
@@ -95,10 +99,15 @@ impl Watch {
         let is_overdue = self.retry == RETRY_MAX && !image.remote().is_empty();
         if !self.has_warned && (was_own || is_overdue || !listing.allows_backup(&image)) {
             self.has_warned = true;
+            let advice = match listing.foreign(image.remote()).is_empty() {
+                true => {
+                    "If the bucket has been emptied or replaced for good, run `sapwood cluster backups claim`"
+                }
+                false => FOREIGN_ADVICE,
+            };
             warn!(
                 "the object store has no backup of this cluster, so this broker uploads nothing. Check that all brokers have the same \
-                 remote.store.url, and that a folder is mounted and shared. If the bucket has been emptied or replaced for good, run \
-                 `sapwood cluster backups claim`"
+                 remote.store.url, and that a folder is mounted and shared. {advice}"
             );
         }
     }
@@ -111,8 +120,8 @@ impl Watch {
         if let Some(newest) = foreign.last().filter(|_| self.shared_listings == 2) {
             warn!(
                 backup = %newest.key(),
-                "another cluster has used the object store, so no records are deleted there. Give each cluster its own remote.store.url, \
-                 and run `sapwood cluster backups claim` once the other one no longer needs this one"
+                "another cluster has used the object store, so no records are deleted there. Give each cluster its own \
+                 remote.store.url. {FOREIGN_ADVICE}"
             );
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::{Args, Subcommand};
+use jiff::SignedDuration;
 use protocol::extension::{ClaimBackups, ListBackups};
 
 use crate::brokers::BrokerArgs;
@@ -97,8 +98,10 @@ impl Claim {
         }
         let begins_again = listed.items.is_empty();
         let (mut keys, mut clusters) = (BTreeSet::new(), BTreeSet::new());
+        let mut age_ms = i64::MAX;
         for (_, backup) in listed.items {
             if !backup.is_own {
+                age_ms = age_ms.min(backup.age_ms);
                 keys.insert(backup.key);
                 clusters.insert(backup.cluster_id);
             }
@@ -106,15 +109,20 @@ impl Claim {
         let (what, consequence) = if begins_again {
             (
                 "the empty store".to_owned(),
-                "Records that this cluster has uploaded elsewhere are not uploaded again, and those that no broker has stay missing",
+                "Records that this cluster has uploaded elsewhere are not uploaded again, and those that no broker has stay missing"
+                    .to_owned(),
             )
         } else if keys.is_empty() {
             return Ok(writeln!(out, "there are no foreign backups")?);
         } else {
+            let age = SignedDuration::from_secs(age_ms.max(0) / 1_000);
             let clusters = Vec::from_iter(clusters).join(" and ");
             (
                 format!("{} of cluster {clusters}", counted(keys.len(), "backup")),
-                "That cluster must be gone for good: its records are deleted once these backups expire, unless this cluster has them too",
+                format!(
+                    "The newest is {age:#} old. That cluster must be gone for good: its records are deleted once these backups expire, \
+                     unless this cluster has them too"
+                ),
             )
         };
         if self.confirm.dry_run {

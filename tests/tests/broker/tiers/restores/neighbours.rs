@@ -2,9 +2,10 @@
 
 use sapwood_tests::fixtures::restores::{restore, try_restore};
 use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::process::{run_sapwood, wait};
 
 use super::{assert_unchanged, files};
-use crate::tiers::{END, HISTORY, Tiered, await_runs};
+use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_runs};
 
 #[tokio::test]
 async fn a_rehearsal_changes_no_byte_of_the_store() {
@@ -27,6 +28,22 @@ async fn a_rehearsal_changes_no_byte_of_the_store() {
     log.run("topic delete logs --purge -y");
     rehearsal.broker.stop().expect("the broker stops");
     assert_unchanged(&folder.root(), &before);
+}
+
+#[test]
+fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
+    let folder = Folder::create();
+    Tiered::with_tail(&folder).lose();
+    let rehearsal = Tiered::start_with(&folder, |properties| {
+        restore(properties.set("remote.store.read.only", "true"), "");
+        properties.set("remote.store.read.only", "false");
+    });
+    let warning = || {
+        let output = rehearsal.broker.output();
+        output.lines().find(|line| line.contains("no backup of this cluster")).map(str::to_owned)
+    };
+    let warning = wait::until("the warning", LIMIT, warning).expect("it is logged");
+    assert!(warning.contains("If this is a rehearsal"), "{warning}");
 }
 
 #[tokio::test]
@@ -52,6 +69,8 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
     }
 
     drop(old);
+    let question = run_sapwood(&new.bootstrap(), "cluster backups claim").expect_err("it asks");
+    assert!(format!("{question:?}").contains("The newest is "), "{question:?}");
     new.log.run("cluster backups claim -y");
     await_runs(&folder, &runs[8..]);
     new.log.assert_has(start..END).await;
