@@ -47,12 +47,14 @@ impl Drop for Progress {
 pub struct Status {
     line: Option<Progress>,
     printed_at: Option<Instant>,
+    /// The current status, if it came too early to be printed.
+    withheld: Option<String>,
 }
 
 impl Default for Status {
     fn default() -> Self {
         let line = shows_progress().then(|| Progress { bar: ProgressBar::new_spinner() });
-        Self { line, printed_at: None }
+        Self { line, printed_at: None, withheld: None }
     }
 }
 
@@ -62,7 +64,16 @@ impl Status {
         if let Some(line) = &self.line {
             line.bar.set_message(text);
         } else if self.printed_at.is_none_or(|at| at.elapsed() >= STATUS_INTERVAL) {
-            self.printed_at = Some(Instant::now());
+            (self.printed_at, self.withheld) = (Some(Instant::now()), None);
+            note(text);
+        } else {
+            self.withheld = Some(text);
+        }
+    }
+
+    /// Prints the last status, unless it has been shown.
+    pub fn finish(self) {
+        if let Some(text) = self.withheld {
             note(text);
         }
     }

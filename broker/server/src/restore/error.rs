@@ -36,8 +36,8 @@ pub enum RestoreError {
     },
     /// An object is missing or damaged.
     #[error(
-        "the backup is incomplete: {0}. Put the objects back, or choose another backup. To give those records up, pass --accept-loss \
-         on all nodes"
+        "the backup is incomplete: {0}. Put the objects back, or choose an older backup with --backup (`--dry-run -o wide` lists \
+         them). To give those records up, pass --accept-loss on all nodes"
     )]
     Incomplete(String),
     /// The new cluster id cannot be used.
@@ -48,6 +48,12 @@ pub enum RestoreError {
         /// The reason, and the remedy.
         why: String,
     },
+    /// The new cluster, which has this id, has already run with all its partitions.
+    #[error(
+        "cluster {0} was restored earlier, and has a consistent backup of its own. To add this node to that cluster, start it with \
+         empty directories and without a restore: it copies from the others. A new restore needs a new --cluster-id"
+    )]
+    Superseded(String),
     /// The new brokers do not match the roles of this node.
     #[error(
         "--brokers must list all new brokers, and node {0} only if process.roles makes it one. Correct the list on all nodes, or this \

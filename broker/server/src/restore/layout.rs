@@ -49,8 +49,9 @@ impl Layout {
                 if topic.name.is_internal() {
                     layout.coordinators.extend(replica);
                 } else if replica.is_some() || checks_all {
+                    let is_compacted = settings.cleanup_policy.compact;
                     let (key, plan) = ((topic.id, index), Plan::default());
-                    layout.tasks.push(Task { key, id, epoch, plan, replica });
+                    layout.tasks.push(Task { key, id, epoch, is_compacted, plan, replica });
                 }
             }
         };
@@ -76,7 +77,7 @@ impl Layout {
         for task in &mut self.tasks {
             if let Some(log) = logs.get(&task.key) {
                 let slices = slices.remove(&task.key).unwrap_or_default();
-                task.plan = Plan::new(source, log, slices, piece_bytes);
+                task.plan = Plan::new(source, log, slices, task.is_compacted, piece_bytes);
             }
         }
         self.tasks.sort_by_cached_key(|task| {
@@ -100,6 +101,11 @@ impl Layout {
             }
         }
         self.coordinators.iter_mut().for_each(|replica| place(replica, 0));
+    }
+
+    /// Returns a sentence for each gap that the plans show.
+    pub(super) fn describe_gaps(&self) -> Vec<String> {
+        self.tasks.iter().flat_map(Task::planned_gaps).map(|gap| gap.description).collect()
     }
 
     /// Returns the number of this node's replicas.

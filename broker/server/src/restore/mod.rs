@@ -2,7 +2,7 @@
 //!
 //! The steps must keep their order:
 //!
-//! 1. Lock the dirs, and refuse those with other data. Refuse a backup that the store does not list.
+//! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run, and a backup that the store lacks.
 //! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no runs or tails from then on.
 //! 3. Read the backup, and check that its objects exist.
 //! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
@@ -29,7 +29,7 @@ use std::sync::Arc;
 use aws_lc_rs::digest;
 use config::BrokerConfig;
 use engine::metadata::backup::{Backup, BackupName, CoordinatorBackup};
-use engine::metadata::{BackupRecord, Image};
+use engine::metadata::{BackupRecord, Image, Record, RemoteLogRecord};
 use engine::restore::{Destination, Restored};
 use futures::future::join_all;
 use platform::{Platform, Store, Workers, pass_on};
@@ -44,7 +44,7 @@ use self::dirs::Vacant;
 pub use self::error::RestoreError;
 use self::layout::Layout;
 use self::replica::{Replica, Site, Writer, Written};
-pub use self::source::{Source, list};
+pub use self::source::{Source, list, superseding};
 use self::transfer::{Copied, Loss, Transfer};
 use crate::logs::hosted::Key;
 
@@ -64,7 +64,7 @@ pub struct Request {
     pub backup: BackupName,
     /// The new cluster.
     pub to: Destination,
-    /// True if a log may end where an object is missing or damaged. Each node then reads the records of all partitions, because
+    /// True if a log may lack the records of a missing or damaged object. Each node then reads the records of all partitions, because
     /// the groups' offsets depend on those ends.
     pub accepts_loss: bool,
 }
@@ -107,6 +107,19 @@ pub async fn run(
     Box::pin(restore.run(progress)).await
 }
 
+/// Returns a sentence for each loss that a restore would cause. It reads no batches, so it finds no damage in them.
+pub async fn foresee(
+    store: &dyn Store,
+    config: &BrokerConfig,
+    source: &Source,
+    to: &Destination,
+) -> Result<Vec<String>, RestoreError> {
+    let image = engine::restore::image(&source.name, &source.backup, to).image;
+    let mut layout = Layout::new(config, &image, true);
+    layout.plan(store, source, PIECE_BYTES).await?;
+    Ok(layout.describe_gaps())
+}
+
 struct Restore<'a> {
     disk: &'a AnyDisk,
     platform: &'a Platform,
@@ -136,7 +149,11 @@ impl Restore<'_> {
         self.check_brokers()?;
         let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
         // An announcement stops the sweeps of a live cluster, so a wrong key or URL must not leave one.
-        if !list(store).await?.contains(&request.backup) {
+        let names = list(store).await?;
+        if superseding(&names, &request.to.cluster_id).is_some() {
+            return Err(RestoreError::Superseded(request.to.cluster_id.clone()));
+        }
+        if !names.contains(&request.backup) {
             return Err(RestoreError::NoBackup(request.backup.key()));
         }
         if !config.remote.store_read_only {
@@ -151,14 +168,17 @@ impl Restore<'_> {
         let site = self.begin(vacant).await?;
         let Tally { logs, losses, bytes } =
             self.write_logs(store, &site, (&source, &image), layout, progress).await?;
-        let image = image.apply(&[fingerprint(&announcement, &losses).into()]);
+        let mut records = abandon_copies(&image, &losses);
+        records.push(fingerprint(&announcement, &losses).into());
+        let image = image.apply(&records);
         let partitions = logs.len();
         let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
         let finish = move || dirs::finish(&site, &logs, &metadata_dir, image);
         blocking(&platform.workers, finish).await?;
 
         notes.extend(source.missing);
-        notes.extend(losses.into_values().map(|loss| loss.description));
+        notes.extend(losses.into_values().flat_map(|loss| loss.gaps).map(|gap| gap.description));
+        notes.extend(source.remedies);
         Ok(Outcome { was_restored_before: false, partitions, bytes, aborted_transactions, notes })
     }
 
@@ -208,9 +228,8 @@ impl Restore<'_> {
         }
         let mut layout = Layout::new(self.config, image, accepts_loss);
         layout.plan(store, source, self.piece_bytes).await?;
-        if !accepts_loss && let Some(task) = layout.tasks.iter().find(|task| task.plan.has_gap) {
-            let loss = Loss::of_gap(&task.id, task.plan.offsets.end);
-            return Err(RestoreError::Incomplete(loss.description));
+        if !accepts_loss && let Some(first) = layout.describe_gaps().into_iter().next() {
+            return Err(RestoreError::Incomplete(first));
         }
         layout.spread(self.config);
         Ok(layout)
@@ -288,7 +307,15 @@ fn coordinator_job(
     }
 }
 
-/// Returns a chain without backups that stands for the ends of the logs. A node joins only a cluster that has its chains.
+/// Returns the records that give up the runs of the compacted logs with a loss. Their leaders then upload them again, so the new
+/// cluster's backups are complete.
+fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
+    let has_copy = |key: &Key| image.remote().log(*key).is_some_and(|log| log.is_compacted);
+    let record = |(topic_id, partition): Key| RemoteLogRecord { topic_id, partition, update: None };
+    losses.keys().copied().filter(has_copy).map(record).map(Record::from).collect()
+}
+
+/// Returns a chain without backups that stands for the ends and gaps of the logs. A node joins only a cluster that has its chains.
 ///
 /// An object may vanish between the restores of two nodes. Their logs would then have different markers in the same epoch, which
 /// replication does not notice.
@@ -297,6 +324,9 @@ fn fingerprint(announcement: &BackupName, losses: &BTreeMap<Key, Loss>) -> Backu
     hash.update(announcement.key().as_bytes());
     for ((topic, index), loss) in losses {
         hash.update(format!(" {topic} {index} {}", loss.end).as_bytes());
+        for gap in &loss.gaps {
+            hash.update(format!(" {}..{}", gap.offsets.start, gap.offsets.end).as_bytes());
+        }
     }
     let chain = *hash.finish().as_ref().first_chunk().expect("the hash has 32 bytes");
     let BackupName { round, time, .. } = *announcement;

@@ -40,8 +40,10 @@ pub(super) struct Plan {
     pub(super) offsets: Range<Offset>,
     /// They ascend, but may overlap, and reach beyond `offsets`.
     pub(super) pieces: Vec<Piece>,
-    /// True if `offsets` ends early, because the next batch is missing.
-    pub(super) has_gap: bool,
+    /// The offsets whose objects are missing.
+    pub(super) gaps: Vec<Range<Offset>>,
+    /// True if the log is compacted, and so continues after a gap. Any other log ends at its first gap.
+    pub(super) skips_gaps: bool,
 }
 
 /// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
@@ -64,6 +66,7 @@ impl Plan {
         source: &Source,
         log: &LogBackup,
         mut slices: Vec<Extent>,
+        is_compacted: bool,
         piece_bytes: u64,
     ) -> Self {
         slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
@@ -72,8 +75,13 @@ impl Plan {
             false => Default::default(),
         };
         missing.extend(gaps(log.tail_start..log.end, slices.iter().map(|it| it.offsets.clone())));
-        let Range { start, end } = local_offsets(log);
-        let end = missing.first().map_or(end, |gap| gap.start);
+        let Range { start, mut end } = local_offsets(log);
+        let skips_gaps = is_compacted || needs_runs(log);
+        if !skips_gaps && let Some(first) = missing.first() {
+            let lost = first.start..end;
+            end = lost.start;
+            missing = Vec::from_iter([lost]);
+        }
 
         let (mut pieces, mut covered) = (Vec::new(), start);
         for extent in runs.iter().map(|run| Extent::of_run(log.partition, *run)).chain(slices) {
@@ -82,7 +90,7 @@ impl Plan {
                 pieces.extend(extent.pieces(piece_bytes));
             }
         }
-        Self { offsets: start..end, pieces, has_gap: !missing.is_empty() }
+        Self { offsets: start..end, pieces, gaps: missing, skips_gaps }
     }
 }
 

@@ -53,9 +53,14 @@ impl Reader {
             }
         }
         if piece.is_last || self.end >= self.wanted.end {
-            (self.seen, self.rest) = (None, Bytes::new());
+            self.leave_extent();
         }
         Ok(())
+    }
+
+    /// Forgets the current extent. The next piece must begin another one.
+    pub(super) fn leave_extent(&mut self) {
+        (self.seen, self.rest) = (None, Bytes::new());
     }
 
     /// Checks a batch, and returns whether it is wanted and new. No checksum covers its offset and its epoch.

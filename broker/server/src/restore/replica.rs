@@ -10,7 +10,7 @@ use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, TimestampMs, TopicId, To
 use storage::dir::{Restoring, TrashedLog};
 use storage::disk::Disk;
 use storage::files::OpenFiles;
-use storage::log::{Log, LogConfig, Opening};
+use storage::log::{AppendError, Log, LogConfig, Opening};
 
 use super::RestoreError;
 
@@ -162,7 +162,10 @@ impl Writer {
         if records.is_empty() {
             return Ok(());
         }
-        self.log.append_follower(records.into(), site.now).map_err(|error| self.failed(&error))?;
+        self.log.append_follower(records.into(), site.now).map_err(|error| match error {
+            AppendError::Failed(cause) => self.failed(&cause),
+            other => self.failed(&other),
+        })?;
         // A full segment keeps its file open until it is synced.
         if self.log.segment_end(self.log.flushed_offset()) < self.log.end_offset()
             && let Some(flush) = self.log.unflushed()

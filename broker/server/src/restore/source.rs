@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use client::untrusted::command_line;
 use engine::metadata::Image;
 use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName, LogBackup};
 use platform::{Object, Store};
-use protocol::ids::Offset;
+use protocol::ids::{Offset, PartitionIndex};
 use storage::remote::{RUNS_PREFIX, Run, RunName, Span, TAILS_PREFIX, TailName};
 
 use super::RestoreError;
@@ -21,6 +22,12 @@ pub async fn list(store: &dyn Store) -> Result<Vec<BackupName>, RestoreError> {
     Ok(names)
 }
 
+/// Returns the newest consistent backup of the *new* cluster among `names`, which ascend. All partitions had a leader then, so that
+/// cluster waits for no restore, and a node that is restored now would take old records for the current ones.
+pub fn superseding<'a>(names: &'a [BackupName], cluster_id: &str) -> Option<&'a BackupName> {
+    names.iter().rfind(|name| name.cluster_id == cluster_id && name.kind == BackupKind::Consistent)
+}
+
 /// A backup that was read and checked.
 #[derive(Debug)]
 pub struct Source {
@@ -28,8 +35,10 @@ pub struct Source {
     pub name: BackupName,
     /// Its content.
     pub backup: Backup,
-    /// One sentence for each missing tail, and for each range of missing runs.
+    /// One sentence for each missing or truncated tail, and for each range of missing runs.
     pub missing: Vec<String>,
+    /// The remedy for each partition whose consumers would wait at a missing run.
+    pub remedies: Vec<String>,
     /// Its tails that the store has, with their sizes.
     pub(super) tails: BTreeMap<TailName, u64>,
     /// Its runs that the store has, in ascending order.
@@ -41,9 +50,10 @@ impl Source {
     pub async fn open(store: &dyn Store, name: &BackupName) -> Result<Self, RestoreError> {
         let backup = read(store, name).await?;
         let runs = needed_runs(&backup, &requests::list(store, RUNS_PREFIX).await?);
-        let tails = needed_tails(&backup, &requests::list(store, TAILS_PREFIX).await?);
-        let source = Self { name: name.clone(), backup, missing: Vec::new(), tails, runs };
-        Ok(Self { missing: source.describe_missing(), ..source })
+        let (tails, missing) = needed_tails(&backup, &requests::list(store, TAILS_PREFIX).await?);
+        let source =
+            Self { name: name.clone(), backup, missing, remedies: Vec::new(), tails, runs };
+        Ok(source.with_missing_runs())
     }
 
     /// Returns the runs of a partition.
@@ -62,24 +72,37 @@ impl Source {
         log.remote.spans.iter().flat_map(of_span).collect()
     }
 
-    fn describe_missing(&self) -> Vec<String> {
-        let tails = self.backup.tails.iter().filter(|tail| !self.tails.contains_key(*tail));
-        let mut missing = Vec::from_iter(tails.map(|it| format!("{} is missing", it.key())));
+    fn with_missing_runs(mut self) -> Self {
         let image = Image::default().apply(&self.backup.records);
         for log in &self.backup.logs {
-            let (id, index) = log.partition;
+            let ((id, index), gaps) = (log.partition, self.missing_runs(log));
+            let Some((first, last)) = gaps.first().zip(gaps.last()) else { continue };
             let trashed = image.trash().get(id).map(|it| &it.topic);
             let topic = image.topics().by_id(id).or(trashed);
-            for Range { start, end } in self.missing_runs(log) {
-                let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
+            let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
+            for Range { start, end } in &gaps {
                 let (last, prefix) = (end.plus(-1), RunName::prefix(log.partition));
-                missing.push(format!(
+                self.missing.push(format!(
                     "the offsets {start} to {last} of {topic}-{index} are missing in {prefix}"
                 ));
             }
+            if log.remote.may_have_history() {
+                self.remedies.push(remedy(&topic, index, first.start..last.end));
+            }
         }
-        missing
+        self
     }
+}
+
+/// Describes the way past the missing runs of a history, which all lie within `gaps`.
+fn remedy(topic: &str, index: PartitionIndex, gaps: Range<Offset>) -> String {
+    let Range { start, end } = gaps;
+    let trim = command_line("sapwood topic trim", topic, &format!("-p {index} -o {end}"));
+    let dump = command_line("sapwood topic dump", topic, &format!("-o start:{start} --file FILE"));
+    format!(
+        "consumers of {topic}-{index} will wait at offset {start}, until `{trim}` deletes all records before offset {end}. Save the \
+         intact ones first, as in `{dump}`"
+    )
 }
 
 async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreError> {
@@ -112,13 +135,21 @@ fn needed_runs(backup: &Backup, objects: &[Object]) -> BTreeMap<Key, Vec<Run>> {
     runs
 }
 
-fn needed_tails(backup: &Backup, objects: &[Object]) -> BTreeMap<TailName, u64> {
-    let tails = objects.iter().filter_map(|it| Some((TailName::parse(&it.key)?, it.bytes)));
-    tails
-        .filter(|(name, bytes)| {
-            backup.needs_tail(name) && u64::from(name.directory_bytes) <= *bytes
-        })
-        .collect()
+/// Returns the sizes of the usable tails, and a sentence for each other one.
+fn needed_tails(backup: &Backup, objects: &[Object]) -> (BTreeMap<TailName, u64>, Vec<String>) {
+    let listed = objects.iter().filter_map(|it| Some((TailName::parse(&it.key)?, it.bytes)));
+    let listed = BTreeMap::from_iter(listed);
+    let (mut tails, mut missing) = (BTreeMap::new(), Vec::new());
+    for name in &backup.tails {
+        match listed.get(name) {
+            None => missing.push(format!("{} is missing", name.key())),
+            Some(&bytes) if bytes < u64::from(name.directory_bytes) => {
+                missing.push(format!("{} is truncated", name.key()));
+            }
+            Some(&bytes) => _ = tails.insert(*name, bytes),
+        }
+    }
+    (tails, missing)
 }
 
 /// Returns the offsets of `wanted` that no part has. The parts must be sorted by their starts.

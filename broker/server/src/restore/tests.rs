@@ -414,6 +414,40 @@ async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_compacted_log_skips_only_its_missing_and_damaged_objects() {
+    let (mut setup, disk) = (Setup::new(&[4..10, 0..0]), MemDisk::new());
+    setup.add_run(0, &plain(0..4), true);
+    setup.store.objects.lock().clear();
+    setup.add_tail(&[(0, plain(4..6))]);
+    let second = setup.add_tail(&[(0, plain(6..8))]);
+    setup.add_tail(&[(0, plain(8..10))]);
+    let mut damaged = setup.store.objects.lock()[&second].to_vec();
+    *damaged.last_mut().expect("a batch") ^= 1;
+    setup.store.objects.lock().insert(second, damaged.into());
+
+    setup.request.accepts_loss = true;
+    let notes = setup.restore(&disk).await.expect("the loss is accepted").notes.join("\n");
+    for lost in ["at the offsets 0 to 3", "at the offsets 7 to 7"] {
+        assert!(notes.contains(lost), "{notes}");
+    }
+    assert_eq!(start(&disk)[0], ("t-0".into(), 0..10, Vec::new()));
+    let image = adopted(&disk).expect("restored").image;
+    assert!(image.remote().log(key(0)).is_none(), "the next backup must not need the missing run");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_is_restored_only_until_the_new_cluster_has_a_consistent_backup() {
+    for (kind, is_refused) in [(BackupKind::Inconsistent, false), (BackupKind::Consistent, true)] {
+        let setup = varied();
+        let later = BackupName { kind, cluster_id: "new".into(), ..setup.request.backup.clone() };
+        setup.store.objects.lock().insert(later.key(), Bytes::new());
+        let result = setup.restore(&MemDisk::new()).await;
+        assert_eq!(matches!(result, Err(RestoreError::Superseded(_))), is_refused, "{result:?}");
+        assert_eq!(setup.store.requests.lock().contains(&"put"), !is_refused);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn missing_history_is_reported_and_leaves_the_tail_intact() {
     let (mut setup, disk) = (varied(), MemDisk::new());
     setup.store.objects.lock().retain(|name, _| !name.starts_with(&RunName::prefix(key(0))));

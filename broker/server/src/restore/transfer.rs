@@ -27,25 +27,43 @@ pub(super) struct Task {
     pub(super) id: TopicPartition,
     /// The epoch that no batch exceeds.
     pub(super) epoch: LeaderEpoch,
+    pub(super) is_compacted: bool,
     pub(super) plan: Plan,
     /// `None` if this node only checks the batches.
     pub(super) replica: Option<Replica>,
 }
 
-/// A partition that ends earlier than in the backup.
+/// The records that a partition lacks.
 #[derive(Debug)]
 pub(super) struct Loss {
+    /// The end of the restored records.
     pub(super) end: Offset,
+    pub(super) gaps: Vec<Gap>,
+}
+
+/// Offsets whose object is missing or damaged.
+#[derive(Debug)]
+pub(super) struct Gap {
+    pub(super) offsets: Range<Offset>,
     pub(super) description: String,
 }
 
-impl Loss {
-    pub(super) fn of_gap(id: &TopicPartition, end: Offset) -> Self {
-        Self::new(id, end, "the object with the next batch is missing or unreadable")
+impl Task {
+    /// Returns the gaps that are known before any batch is read.
+    pub(super) fn planned_gaps(&self) -> Vec<Gap> {
+        let why = "an object is missing, truncated or unreadable";
+        self.plan.gaps.iter().map(|offsets| self.gap(offsets.clone(), why)).collect()
     }
 
-    fn new(id: &TopicPartition, end: Offset, why: &str) -> Self {
-        Self { end, description: format!("{id} lacks its records from offset {end} on: {why}") }
+    fn gap(&self, offsets: Range<Offset>, why: &str) -> Gap {
+        let (id, first, last) = (&self.id, offsets.start, offsets.end.plus(-1));
+        let description = match self.plan.skips_gaps {
+            true => format!(
+                "{id} lacks its records at the offsets {first} to {last}, so their keys may have older values: {why}"
+            ),
+            false => format!("{id} lacks its records from offset {first} on: {why}"),
+        };
+        Gap { offsets, description }
     }
 }
 
@@ -67,7 +85,10 @@ struct Step {
 struct Cursor {
     reader: Reader,
     writer: Option<Writer>,
-    loss: Option<Loss>,
+    /// The gaps that damage has caused so far.
+    damage: Vec<Gap>,
+    /// True after damage: until the end of the extent if the plan skips gaps, and otherwise for good.
+    is_skipping: bool,
 }
 
 /// The state of a task after a step.
@@ -166,7 +187,7 @@ impl Step {
         &self.task.plan.pieces[self.pieces.clone()]
     }
 
-    /// Writes the batches in its pieces, up to any damage. Blocks.
+    /// Writes the batches in its pieces, except for those that damage takes. Blocks.
     fn perform(
         &self,
         site: &Site,
@@ -180,12 +201,15 @@ impl Step {
             None => Box::new(Cursor::new(site, task)?),
         };
         for (piece, bytes) in self.pieces().iter().zip(content) {
-            if cursor.loss.is_none() {
+            if !cursor.is_skipping {
                 cursor.copy(site, task, piece, bytes)?;
             }
+            if piece.is_last && task.plan.skips_gaps {
+                cursor.is_skipping = false;
+            }
         }
-        if let Some(loss) = cursor.loss.as_ref().filter(|_| !accepts_loss) {
-            return Err(RestoreError::Incomplete(loss.description.clone()));
+        if let Some(gap) = cursor.damage.first().filter(|_| !accepts_loss) {
+            return Err(RestoreError::Incomplete(gap.description.clone()));
         }
         match self.pieces.end < task.plan.pieces.len() {
             true => Ok(Advance::Paused(cursor)),
@@ -199,7 +223,8 @@ impl Cursor {
         let offsets = task.plan.offsets.clone();
         let writer = task.replica.as_ref().map(|it| Writer::create(site, it, offsets.start));
         let writer = writer.transpose()?;
-        Ok(Self { reader: Reader::new(offsets, task.epoch), writer, loss: None })
+        let reader = Reader::new(offsets, task.epoch);
+        Ok(Self { reader, writer, damage: Vec::new(), is_skipping: false })
     }
 
     fn copy(
@@ -212,14 +237,20 @@ impl Cursor {
         let mut batches = Vec::new();
         if let Err(why) = self.reader.read(piece, bytes, &mut batches) {
             let why = format!("{} is damaged ({why})", piece.location.key);
-            self.loss = Some(Loss::new(&task.id, self.reader.end(), &why));
+            let first = self.reader.end().max(piece.offsets.start);
+            self.damage.push(task.gap(first..piece.offsets.end.min(task.plan.offsets.end), &why));
+            self.reader.leave_extent();
+            self.is_skipping = true;
         }
         self.writer.as_mut().map_or(Ok(()), |writer| writer.append(site, &batches))
     }
 
     fn finish(self, site: &Site, task: &Task) -> Result<Copied, RestoreError> {
-        let Self { reader, writer, loss } = self;
-        let loss = loss.or_else(|| task.plan.has_gap.then(|| Loss::of_gap(&task.id, reader.end())));
+        let Self { reader, writer, damage: mut gaps, .. } = self;
+        if task.plan.skips_gaps || gaps.is_empty() {
+            gaps.extend(task.planned_gaps());
+        }
+        let loss = (!gaps.is_empty()).then_some(Loss { end: reader.end(), gaps });
         let end = loss.as_ref().map_or(task.plan.offsets.end, |loss| loss.end);
         let written = writer.map(|writer| writer.finish(site, end)).transpose()?;
         Ok(Copied { key: task.key, written, loss })

@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use cli::Failure;
+use cli::output::counted;
 use engine::metadata::backup::{BackupKind, BackupName};
+use engine::restore::Destination;
 use jiff::SignedDuration;
-use platform::Store;
 use protocol::ids::TimestampMs;
-use server::restore::{RestoreError, Source};
+use server::restore::{RestoreError, Source, foresee};
 
-use super::list;
+use super::{Node, list};
 
 /// The most backups that are read in search of a complete one. Each costs a listing of all objects.
 const ATTEMPTS_MAX: usize = 15;
@@ -22,8 +23,8 @@ pub(super) struct Choice {
     pub(super) source: Option<Source>,
     /// The clusters that have backups, the most recent first.
     pub(super) clusters: Vec<Cluster>,
-    /// A sentence for each newer backup that was passed over.
-    pub(super) skipped: Vec<String>,
+    /// A sentence for each loss that its restore would cause.
+    pub(super) losses: Vec<String>,
 }
 
 /// A cluster in the store. One that has only announced itself, as an interrupted restore does, is none.
@@ -42,7 +43,7 @@ pub(super) struct ChoiceArgs {
     /// Take the newest backup even if it is inconsistent: it may have a part of a transaction, and some partitions may be behind
     #[arg(long)]
     latest: bool,
-    /// The backup to restore [default: the newest one that is consistent and complete]
+    /// The backup to restore [default: the newest consistent one]
     #[arg(long, value_name = "KEY", value_parser = parse_key, conflicts_with_all = ["from", "latest"])]
     pub(super) backup: Option<BackupName>,
 }
@@ -50,7 +51,7 @@ pub(super) struct ChoiceArgs {
 impl Choice {
     /// Returns a backup of which only the name is known.
     pub(super) fn unread(name: &BackupName) -> Self {
-        Self { name: name.clone(), source: None, clusters: Vec::new(), skipped: Vec::new() }
+        Self { name: name.clone(), source: None, clusters: Vec::new(), losses: Vec::new() }
     }
 
     /// Returns a sentence for each missing object.
@@ -60,53 +61,86 @@ impl Choice {
 }
 
 impl ChoiceArgs {
-    /// Chooses the newest candidate that is readable, and complete unless a loss is accepted. If none is, it chooses the newest.
-    pub(super) async fn choose(
-        &self,
-        store: &dyn Store,
-        accepts_loss: bool,
-        now: TimestampMs,
-    ) -> Result<Choice, Failure> {
-        let clusters = clusters(list(store).await?);
-        let (newest, older) = self.candidates(&clusters, now)?;
-        let (mut source, mut skipped) = (open(store, newest).await?, Vec::new());
-        if let Some(why) = obstacle(&source, accepts_loss) {
-            let mut passed = vec![why];
-            for name in older.into_iter().take(ATTEMPTS_MAX - 1) {
-                let earlier = open(store, name).await?;
-                let Some(why) = obstacle(&earlier, accepts_loss) else {
-                    (source, skipped) = (earlier, passed);
-                    break;
-                };
-                passed.push(why);
+    /// Chooses and reads the backup. It never takes an older one in place of one that is damaged or incomplete.
+    pub(super) async fn choose(&self, node: &Node, to: &Destination) -> Result<Choice, Failure> {
+        let clusters = clusters(list(&*node.store).await?);
+        let name = self.select(&clusters, node.now())?.clone();
+        match Box::pin(inspect(node, &name, to)).await {
+            Ok((source, losses)) => Ok(Choice { name, source: Some(source), clusters, losses }),
+            Err(error @ RestoreError::Unreadable { .. }) => {
+                let advice = self.suggest_another(node, to, &clusters, &name).await?;
+                Err(unreadable(&error).advise(advice))
             }
+            Err(error) => Err(unreadable(&error)),
         }
-        let source = source.map_err(|error| unreadable(&error))?;
-        Ok(Choice { name: source.name.clone(), source: Some(source), clusters, skipped })
     }
 
-    /// Returns the newest backup that the options allow, and the older ones.
-    fn candidates<'a>(
+    /// Refuses a backup whose restore is known to lose records.
+    pub(super) async fn require_complete(
+        &self,
+        node: &Node,
+        to: &Destination,
+        choice: &Choice,
+    ) -> Result<(), Failure> {
+        if choice.missing().is_empty() && choice.losses.is_empty() {
+            return Ok(());
+        }
+        let other = self.suggest_another(node, to, &choice.clusters, &choice.name).await?;
+        Err(Failure::failed("objects of the backup are missing or damaged").advise(format!(
+            "put them back, or give up their records with --accept-loss. Or {other}"
+        )))
+    }
+
+    /// Returns advice that names the newest complete backup of the same cluster as `refused`.
+    async fn suggest_another(
+        &self,
+        node: &Node,
+        to: &Destination,
+        clusters: &[Cluster],
+        refused: &BackupName,
+    ) -> Result<String, Failure> {
+        let mut others = Vec::from_iter(clusters.iter().flat_map(|cluster| &cluster.backups));
+        others
+            .retain(|it| it.cluster_id == refused.cluster_id && *it != refused && self.allows(it));
+        for name in others.into_iter().take(ATTEMPTS_MAX) {
+            match Box::pin(inspect(node, name, to)).await {
+                Ok((source, losses)) if source.missing.is_empty() && losses.is_empty() => {
+                    let partitions = counted(source.backup.logs.len(), "partition");
+                    let (age, key) = (age(name, node.now()), name.key());
+                    return Ok(format!(
+                        "take the newest complete backup, which is {age} old and has {partitions}: --backup {key}"
+                    ));
+                }
+                Err(error @ RestoreError::Store(_)) => return Err(unreadable(&error)),
+                _ => {}
+            }
+        }
+        Ok("look for a complete backup with `--dry-run --backup KEY`: no recent one is".to_owned())
+    }
+
+    fn allows(&self, name: &BackupName) -> bool {
+        self.latest || name.kind == BackupKind::Consistent
+    }
+
+    /// Returns the newest backup that the options allow.
+    fn select<'a>(
         &'a self,
         clusters: &'a [Cluster],
         now: TimestampMs,
-    ) -> Result<(&'a BackupName, Vec<&'a BackupName>), Failure> {
+    ) -> Result<&'a BackupName, Failure> {
         if let Some(name) = &self.backup {
             if !clusters.iter().any(|cluster| cluster.backups.contains(name)) {
                 return Err(Failure::missing(format!("the store has no backup {}", name.key()))
                     .because("it has expired, or remote.store.url is not the old cluster's")
                     .advise("without --backup, `--dry-run -o wide` lists the backups"));
             }
-            return Ok((name, Vec::new()));
+            return Ok(name);
         }
         let Cluster { id, backups } = self.cluster(clusters, now)?;
-        let mut allowed =
-            backups.iter().filter(|name| self.latest || name.kind == BackupKind::Consistent);
-        let newest = allowed.next().ok_or_else(|| {
+        backups.iter().find(|name| self.allows(name)).ok_or_else(|| {
             Failure::missing(format!("cluster {id} has no consistent backup"))
                 .advise("--latest takes an inconsistent one")
-        })?;
-        Ok((newest, allowed.collect()))
+        })
     }
 
     /// Returns the cluster to restore. It never guesses: the more recent one may be a trial, or an old cluster that has returned.
@@ -147,31 +181,19 @@ fn clusters(names: Vec<BackupName>) -> Vec<Cluster> {
     clusters
 }
 
-/// Reads a backup. The inner error concerns only this one, so another may do.
-async fn open(
-    store: &dyn Store,
+/// Reads a backup, and describes the losses that its restore would cause.
+async fn inspect(
+    node: &Node,
     name: &BackupName,
-) -> Result<Result<Source, RestoreError>, Failure> {
-    match Box::pin(Source::open(store, name)).await {
-        Err(error @ RestoreError::Store(_)) => Err(unreadable(&error)),
-        source => Ok(source),
-    }
+    to: &Destination,
+) -> Result<(Source, Vec<String>), RestoreError> {
+    let source = Source::open(&*node.store, name).await?;
+    let losses = foresee(&*node.store, &node.config, &source, to).await?;
+    Ok((source, losses))
 }
 
 fn unreadable(error: &RestoreError) -> Failure {
     Failure::other("read the backup", error)
-}
-
-/// Returns the reason to prefer an older backup, if there is one.
-fn obstacle(source: &Result<Source, RestoreError>, accepts_loss: bool) -> Option<String> {
-    match source {
-        Ok(Source { name, missing, .. }) => {
-            let first = missing.first().filter(|_| !accepts_loss)?;
-            Some(format!("{} needs --accept-loss: {first}", name.key()))
-        }
-        Err(RestoreError::Unreadable { key, why }) => Some(format!("{key}: {why}")),
-        Err(error) => Some(error.to_string()),
-    }
 }
 
 fn parse_key(key: &str) -> Result<BackupName, &'static str> {

@@ -15,7 +15,7 @@ use cli::output::{OutputArgs, counted, size};
 use cli::{Failure, Status};
 use client::untrusted::shell_word;
 use config::BrokerConfig;
-use engine::metadata::backup::{BackupKind, BackupName};
+use engine::metadata::backup::BackupName;
 use platform::{Platform, Store};
 use protocol::ids::TimestampMs;
 use server::lifecycle::metadata_dir;
@@ -49,7 +49,7 @@ pub struct Restore {
     choice: ChoiceArgs,
     #[command(flatten)]
     destination: DestinationArgs,
-    /// Restore a backup even if some of its objects are missing, and give up their records
+    /// Restore a backup even if some of its objects are missing or damaged, and give up their records
     #[arg(long)]
     accept_loss: bool,
     #[command(flatten)]
@@ -84,9 +84,10 @@ impl Restore {
         }
         // A script may repeat the command before each start, long after the backup has expired.
         let is_repeated = !self.dry_run && node.belongs_to(&to.cluster_id);
+        let is_superseded = node.superseding_backup(&to.cluster_id).await?.is_some();
         let choice = match &self.choice.backup {
-            Some(name) if is_repeated => Choice::unread(name),
-            _ => self.choice.choose(&*node.store, self.accept_loss, node.now()).await?,
+            Some(name) if is_repeated || is_superseded => Choice::unread(name),
+            _ => Box::pin(self.choice.choose(&node, &to)).await?,
         };
         if to.cluster_id == choice.name.cluster_id {
             return Err(Failure::usage(format!("{} is the id of the old cluster", to.cluster_id))
@@ -95,8 +96,14 @@ impl Restore {
                     "change or remove --cluster-id and cluster.id (CLUSTER_ID in a container)",
                 ));
         }
+        if is_superseded {
+            return Err(not_restored(&RestoreError::Superseded(to.cluster_id)));
+        }
+        let verdict = match self.accept_loss {
+            true => Ok(()),
+            false => Box::pin(self.choice.require_complete(&node, &to, &choice)).await,
+        };
         let request = Request { backup: choice.name.clone(), to, accepts_loss: self.accept_loss };
-        let verdict = self.judge(&choice);
         let outcome = match verdict.is_ok() && !self.dry_run {
             true => Some(node.restore(&request).await?),
             false => None,
@@ -117,25 +124,11 @@ impl Restore {
         verdict.and(printed.map_err(Failure::from))
     }
 
-    /// Returns the newest consistent backup that the *new* cluster has written, unless this node belongs to it. All partitions had a
-    /// leader then, so the cluster no longer waits for the restore of any node.
+    /// Returns the backup of the *new* cluster for which the restore would be refused.
     pub(crate) async fn superseding_backup(&self) -> Result<Option<BackupName>, Failure> {
         let node = Node::open(&self.node)?;
         let id = self.destination.resolve(&node)?.cluster_id;
-        if node.belongs_to(&id) {
-            return Ok(None);
-        }
-        let mut names = list(&*node.store).await?.into_iter();
-        Ok(names.rfind(|name| name.cluster_id == id && name.kind == BackupKind::Consistent))
-    }
-
-    /// Decides whether a real run may begin.
-    fn judge(&self, choice: &Choice) -> Result<(), Failure> {
-        if self.accept_loss || choice.missing().is_empty() {
-            return Ok(());
-        }
-        Err(Failure::failed("objects of the backup are missing from the store")
-            .advise("put them back, or give up their records with --accept-loss"))
+        node.superseding_backup(&id).await
     }
 
     /// Returns the command that makes the same request on any node. It leaves out the overrides, which may be secret or this node's own.
@@ -179,6 +172,15 @@ impl Node {
         found.is_some_and(|found| found.as_str() == cluster_id)
     }
 
+    /// Returns the [superseding](restore::superseding) backup of a cluster. A node that belongs to it does not ask the store.
+    async fn superseding_backup(&self, cluster_id: &str) -> Result<Option<BackupName>, Failure> {
+        if self.belongs_to(cluster_id) {
+            return Ok(None);
+        }
+        let names = list(&*self.store).await?;
+        Ok(restore::superseding(&names, cluster_id).cloned())
+    }
+
     async fn restore(&self, request: &Request) -> Result<Outcome, Failure> {
         let mut status = Status::default();
         let mut show = |Progress { partitions, partitions_total, bytes }: Progress| {
@@ -187,8 +189,14 @@ impl Node {
         };
         let Self { config, platform, .. } = self;
         let outcome = Box::pin(restore::run(&platform.disk, platform, config, request, &mut show));
-        outcome.await.map_err(|error| Failure::other("restore this node", &error))
+        let outcome = outcome.await.map_err(|error| not_restored(&error))?;
+        status.finish();
+        Ok(outcome)
     }
+}
+
+fn not_restored(error: &RestoreError) -> Failure {
+    Failure::other("restore this node", error)
 }
 
 /// Lists all backups, in ascending order.

@@ -64,13 +64,21 @@ impl Report<'_> {
             let missing = BTreeSet::from_iter(self.choice.missing());
             content.notes =
                 outcome.notes.iter().filter(|it| !missing.contains(it)).cloned().collect();
+        } else if let Some(source) = source {
+            content.notes.extend(self.choice.losses.iter().chain(&source.remedies).cloned());
         }
         match format {
             OutputFormat::Json => output::json(out, &self.to_json(&content)),
             OutputFormat::Yaml => output::yaml(out, &self.to_json(&content)),
             _ if self.was_restored_before() => {
                 let id = &self.to.cluster_id;
-                writeln!(out, "This node already belongs to cluster {id}. Nothing was changed.")
+                let advice = "If it was started without a restore, and partitions have no leader: stop it, empty its directories, run \
+                              this command again, start it, and run `sapwood topic elect --unclean`.";
+                writeln!(
+                    out,
+                    "This node already belongs to cluster {id}, so nothing was restored now."
+                )?;
+                writeln!(out, "{}", fitted(advice, 0))
             }
             _ => {
                 let is_wide = matches!(format, OutputFormat::Wide);
@@ -86,7 +94,7 @@ impl Report<'_> {
     }
 
     fn to_json(&self, content: &Content) -> Value {
-        let Choice { name, clusters, skipped, .. } = self.choice;
+        let Choice { name, clusters, .. } = self.choice;
         let cluster = |Cluster { id, backups }: &Cluster| {
             let keys = Vec::from_iter(backups.iter().map(BackupName::key));
             json!({ "cluster_id": id, "age_ms": age_ms(&backups[0], self.now), "backups": keys })
@@ -101,7 +109,6 @@ impl Report<'_> {
             "from": name.cluster_id,
             "age_ms": age_ms(name, self.now),
             "is_consistent": name.kind == BackupKind::Consistent,
-            "skipped": skipped,
             "topics": content.topics,
             "partitions": content.partitions,
             "behind": content.behind,
@@ -118,7 +125,7 @@ impl Report<'_> {
     }
 
     fn print_backup(&self, is_wide: bool, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        let Choice { name, clusters, skipped, .. } = self.choice;
+        let Choice { name, clusters, .. } = self.choice;
         for Cluster { id, backups } in clusters {
             let (count, last) = (counted(backups.len(), "backup"), age(&backups[0], self.now));
             line(out, "found", &format!("cluster {id}: {count}, the last {last} ago"))?;
@@ -126,7 +133,6 @@ impl Report<'_> {
                 writeln!(out, "{:INDENT$}{}  {} ago", "", backup.key(), age(backup, self.now))?;
             }
         }
-        skipped.iter().try_for_each(|why| line(out, "skipped", why))?;
         // A key is copied, so it is never wrapped.
         writeln!(out, "{:INDENT$}{}", "backup", name.key())?;
         let mut text = age(name, self.now);

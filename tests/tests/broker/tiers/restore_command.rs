@@ -78,6 +78,9 @@ fn dev_comes_back_from_a_folder_and_a_second_restore_must_name_the_cluster() {
     fs::remove_dir_all(scene.laptop.data()).expect("the data");
     // A cluster that was never started is no candidate.
     scene.expect("server restore --dir unused", 0, "sapwood cluster backups claim");
+    let output = scene.run("server restore --dir counted");
+    let last = output.lines().rfind(|line| line.starts_with("restored "));
+    assert!(last.is_some_and(|line| !line.starts_with("restored 0 ")), "{output}");
     let done = scene.json("");
     assert_eq!((&done["restored"], &done["backup"]), (&json!(true), &plan["backup"]));
     let _dev = scene.laptop.start(&format!("dev {}", scene.store));
@@ -112,8 +115,14 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
     let name = BackupName::parse(key).expect("a name");
     let damaged = BackupName { round: name.round + 1, ..name }.key();
     fs::write(scene.folder.root().join(&damaged), "damaged").expect("a file");
-    let plan = scene.json("--dry-run");
-    assert!(plan["backup"] == key && plan["skipped"].to_string().contains(&damaged), "{plan}");
+    scene.expect("server restore --dir empty", 1, &format!("--backup {key}"));
+    fs::remove_file(scene.folder.root().join(&damaged)).expect("the file");
+
+    for tail in scene.folder.keys().iter().filter(|key| key.starts_with("tails/")) {
+        fs::write(scene.folder.root().join(tail), "x").expect("a file");
+    }
+    scene.expect("server restore --dir empty", 1, "is truncated");
+    scene.expect("server restore --dry-run --accept-loss", 0, "lacks its records from offset 0 on");
 
     fs::remove_dir_all(scene.folder.root().join("tails")).expect("the tails");
     scene.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
@@ -136,10 +145,14 @@ fn a_pod_restores_its_volume_only_until_the_restored_cluster_has_a_backup() {
     let dev = scene.laptop.start(&format!("dev --dir first {}", scene.store));
     scene.await_backup(|name| name.cluster_id == "new");
     scene.expect(&pod("replaced"), 0, "cluster new is running");
+    for mode in ["", "--dry-run"] {
+        let saved = format!("server restore --dir replaced --backup {key} --cluster-id new {mode}");
+        scene.expect(&saved, 1, "start it with empty directories");
+    }
     dev.stop();
     scene.expect(&pod("replaced"), 5, "restore.backup=backups/new/");
     scene.laptop.shell("test ! -e replaced");
 
     fs::remove_dir_all(scene.folder.root()).expect("the store");
-    scene.expect(&pod("first"), 0, "already belongs to cluster new");
+    scene.expect(&pod("first"), 0, "already belongs to cluster new, so nothing was restored now");
 }

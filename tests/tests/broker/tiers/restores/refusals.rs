@@ -82,7 +82,12 @@ async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
             assert!(refusal.out.contains(name), "{name}: {refusal:?}");
         }
         assert!(!properties.log_dir().exists());
-        assert_eq!(restore(properties, &format!("{backup} --accept-loss"))["restored"], true);
+        let plan = restore(properties, &format!("{backup} --accept-loss --dry-run"));
+        let done = restore(properties, &format!("{backup} --accept-loss"));
+        assert_eq!(done["restored"], true);
+        assert_eq!(done["notes"], plan["notes"]);
+        let trim = format!("sapwood topic trim logs -p 0 -o {}", run.run.end);
+        assert!(done["notes"].to_string().contains(&trim), "{done}");
     });
     let (log, start) = (&new.log, run.run.end.get());
     log.await_offset(LATEST, HISTORY);
