@@ -13,7 +13,7 @@ use std::sync::Arc;
 use config::BrokerConfig;
 use platform::Store;
 
-use self::cloud::Cloud;
+use self::cloud::{Cloud, Detached};
 use self::folder::Folder;
 use self::location::Location;
 
@@ -24,7 +24,9 @@ pub fn open(config: &BrokerConfig) -> Result<Option<Arc<dyn Store>>, OpenError> 
     let remote = &config.remote;
     let Some(url) = &remote.store_url else { return Ok(None) };
     let store: Arc<dyn Store> = match url.parse::<Location>()? {
-        Location::Bucket(bucket) => Arc::new(Cloud::open(bucket, config)?),
+        Location::Bucket(bucket) => {
+            Arc::new(Detached::new(Arc::new(Cloud::open(bucket, config)?))?)
+        }
         Location::Folder(_) if remote.store_encryption.is_some() => {
             return Err(OpenError::new(
                 "remote.store.encryption does not apply to a folder: remove the key, and encrypt \

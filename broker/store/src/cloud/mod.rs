@@ -1,6 +1,7 @@
 //! A bucket of S3, Google Cloud Storage or Azure Blob Storage.
 
 mod connector;
+mod detached;
 mod diagnosis;
 mod service;
 
@@ -17,8 +18,8 @@ use object_store::path::Path;
 use object_store::{ObjectStoreExt, PutPayload};
 use platform::{Object, Store, StoreError, StoreErrorKind, Workers};
 use reqwest::StatusCode;
-use tokio::runtime::{Handle, RuntimeFlavor};
 
+pub(crate) use self::detached::Detached;
 use self::service::Service;
 use crate::OpenError;
 use crate::failure::{Failure, Operation};
@@ -33,13 +34,13 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(300);
 /// The slowest transfer that is given time to complete.
 const BYTES_PER_SECOND_MIN: u64 = 256 << 10;
 
-/// The size from which the checksum of an object would delay the other tasks of a network thread.
+/// The size from which the checksum of an object would delay the other requests.
 const LONG_CHECKSUM_BYTES: u64 = 256 << 10;
 
 /// A position beyond the end of any object. Some servers cannot parse the largest numbers.
 const POSITION_MAX: u64 = 1 << 40;
 
-/// A store in a bucket.
+/// A store in a bucket. It must be [`Detached`].
 pub(crate) struct Cloud {
     url: BucketUrl,
     service: Service,
@@ -127,8 +128,7 @@ impl Store for Cloud {
         // The library computes its checksum while it is polled. Another task sends the bytes, so
         // there are only a few polls.
         Box::pin(poll_fn(move |context| {
-            let has_threads = Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
-            Workers::threads().block_in_place_if(is_long && has_threads, || put.poll_unpin(context))
+            Workers::threads().block_in_place_if(is_long, || put.poll_unpin(context))
         }))
     }
 

@@ -29,7 +29,7 @@ use config::Settings;
 use engine::machine::Instant;
 use engine::partition::RemotePlan;
 use parking_lot::Mutex;
-use platform::{Clock, Tasks};
+use platform::{Clock, Tasks, Workers};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TimestampMs};
 use storage::remote::RunName;
@@ -49,6 +49,9 @@ use crate::telemetry::Metrics;
 /// The minimum time between two log lines about missing runs. Consumers retry without end.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The size from which a copy would delay the other connections of a network thread. A fetch may make dozens in a row.
+const LONG_COPY_BYTES: usize = 256 << 10;
+
 /// The pieces of runs that readers need, within `remote.cache.bytes`.
 #[derive(Debug)]
 pub(crate) struct Cache {
@@ -60,6 +63,7 @@ pub(crate) struct Cache {
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
     clock: Clock,
+    workers: Workers,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +97,7 @@ impl Cache {
             settings: Arc::clone(&services.settings),
             metrics: Arc::clone(&services.metrics),
             clock: services.platform.clock,
+            workers: services.platform.workers.clone(),
         }
     }
 
@@ -108,7 +113,8 @@ impl Cache {
             lookup.read_ahead(plan);
             found
         })?;
-        let chunk = piece.copy(plan);
+        let is_long = plan.limits.max_bytes.min(piece.memory_bytes()) >= LONG_COPY_BYTES;
+        let chunk = self.workers.block_in_place_if(is_long, || piece.copy(plan));
         if let Some(end) = chunk.end() {
             let (mut state, now) = (self.state.lock(), self.clock.instant());
             let is_last = end >= plan.limits.up_to;
