@@ -53,7 +53,7 @@ pub struct LogBackup {
     pub end: Offset,
     /// The batches from `tail_start` to `end`. It is `None` if those are equal.
     pub series: Option<Series>,
-    /// Whether it has all records that the partition had.
+    /// The part of the partition's records that it has.
     pub coverage: Coverage,
 }
 

@@ -5,7 +5,7 @@
 //!            └► are the runs of earlier leaders unknown? ─► queue ─► LIST
 //! ```
 //!
-//! The queues only say whom to look at. Each step decides anew from the partition's own state.
+//! The queues only choose the partitions. Each step decides from the partition's own state.
 
 mod backoff;
 mod budget;
