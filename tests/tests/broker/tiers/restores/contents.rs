@@ -144,10 +144,13 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     new.log.assert_has(0..END).await;
 
     new.log.run("topic alter logs -c cleanup.policy=compact");
-    let warnings = || new.broker.output().matches("a log is not compacted while").count();
-    wait::until("the warning", LIMIT, || (warnings() > 0).then_some(())).expect("it is logged");
+    let warnings = |new: &mut Tiered| {
+        new.broker.child().output().matches("a log is not compacted while").count()
+    };
+    wait::until("the warning", LIMIT, || (warnings(&mut new) > 0).then_some(()))
+        .expect("it is logged");
     new.await_sweeps();
-    assert_eq!(warnings(), 1);
+    assert_eq!(warnings(&mut new), 1);
 }
 
 /// Returns the last value of each key, and the number of records.

@@ -34,12 +34,12 @@ async fn a_rehearsal_changes_no_byte_of_the_store() {
 fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
     let folder = Folder::create();
     Tiered::with_tail(&folder).lose();
-    let rehearsal = Tiered::start_with(&folder, |properties| {
+    let mut rehearsal = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
         properties.set("remote.store.read.only", "false");
     });
     let warning = || {
-        let output = rehearsal.broker.output();
+        let output = rehearsal.broker.child().output();
         output.lines().find(|line| line.contains("no backup of this cluster")).map(str::to_owned)
     };
     let warning = wait::until("the warning", LIMIT, warning).expect("it is logged");
