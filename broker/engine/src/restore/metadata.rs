@@ -120,6 +120,7 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         Record::Link(_) | Record::LinkedTopic(_) | Record::LinkedItem(_) => None,
         Record::Cluster(_)
         | Record::Broker(_)
+        | Record::BrokerChange(_)
         | Record::BrokerEpochs(_)
         | Record::RemoteLog(_)
         | Record::Backup(_) => None,
@@ -127,7 +128,6 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         Record::RemoveTopic(_)
         | Record::RestoreTopic(_)
         | Record::PartitionChange(_)
-        | Record::BrokerChange(_)
         | Record::RemoveBroker(_) => None,
     }
 }

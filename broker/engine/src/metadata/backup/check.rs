@@ -34,6 +34,7 @@ fn has_possible_offsets(log: &LogBackup) -> bool {
 fn is_snapshot(records: &[Record]) -> bool {
     let (mut live, mut names) = (BTreeMap::new(), BTreeSet::new());
     let (mut partitions, mut histories) = (BTreeMap::new(), BTreeSet::new());
+    let mut brokers = BTreeSet::new();
     let is_coherent = records.iter().all(|record| match record {
         Record::Topic(it) => {
             live.insert(it.id, &it.name);
@@ -48,12 +49,13 @@ fn is_snapshot(records: &[Record]) -> bool {
                 && it.reassignment.removing.len() <= it.replicas.len()
         }
         Record::TrashTopic(it) => live.remove(&it.id).is_some_and(|name| names.remove(name)),
+        Record::Broker(it) => brokers.insert(it.id),
+        Record::BrokerChange(it) => brokers.contains(&it.id),
         Record::TrashState(it) => histories.insert(it.id),
         Record::MissedMarker(it) => histories.contains(&it.id),
         Record::RemoveTopic(_)
         | Record::RestoreTopic(_)
         | Record::PartitionChange(_)
-        | Record::BrokerChange(_)
         | Record::RemoveBroker(_) => false,
         _ => true,
     });

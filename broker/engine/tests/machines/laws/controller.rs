@@ -8,6 +8,7 @@ use protocol::ConfigOperation;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use sapwood_engine::controller::*;
 use sapwood_engine::machine::Ticket;
+use sapwood_engine::metadata::backup::Backup;
 use sapwood_engine::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, framing};
 use uuid::Uuid;
 
@@ -145,6 +146,8 @@ proptest! {
         let decoded = framing::decode(&bytes).expect("encoded records decode");
         prop_assert_eq!(&decoded, &world.log);
         let snapshot = image.to_records();
+        let backup = Backup { records: snapshot.clone(), ..Backup::default() };
+        prop_assert_eq!(backup.check(), Ok(()), "a restore must accept every image");
         prop_assert!(snapshot.len() <= world.log.len());
         prop_assert_eq!(&Image::default().apply(&snapshot), image);
     }
