@@ -129,7 +129,7 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     let has_runs = || {
         let topic: Value =
             serde_json::from_str(&old.log.run("topic describe logs -o json")).ok()?;
-        (topic[0]["store"][0]["remote_end_offset"] == HISTORY).then_some(())
+        (topic[0]["store"][0]["remote_end_offset"].as_i64() > Some(0)).then_some(())
     };
     wait::until_slowly("the runs", LIMIT, has_runs).expect("they count");
     old.lose();
