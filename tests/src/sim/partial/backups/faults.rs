@@ -6,7 +6,6 @@ use anyhow::Result;
 use client::admin::{Election, ReplicationFactor};
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 use rand::RngExt;
-use tokio::time::Instant;
 
 use super::Scene;
 use super::clients::attempt;
@@ -20,18 +19,17 @@ use crate::sim::topics::COORDINATORS;
 use crate::sim::world::{CONTROLLER_PORT, PORT};
 
 /// The planner while all nodes run.
-const PLANNER: NodeId = NodeId(1);
+pub(super) const PLANNER: NodeId = NodeId(1);
 
 /// Carries out one fault of the nodes or the network, and heals it.
 pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
-    match scene.stage.rng.random_range(0..12) {
+    match scene.stage.rng.random_range(0..11) {
         0 | 1 => Box::pin(restart(scene)).await,
         2 => Box::pin(cut_all_power(scene)).await,
         3 => Box::pin(isolate(scene)).await,
         4 => Box::pin(stall_connections(scene)).await,
         5 | 6 => Box::pin(depose(scene)).await,
-        7 => Box::pin(elect_laggard(scene)).await,
-        8 => Box::pin(delay_markers(scene)).await,
+        7 => Box::pin(delay_markers(scene)).await,
         _ => Box::pin(delay_steps(scene)).await,
     }?;
     scene.stage.world.network.heal_all();
@@ -118,11 +116,7 @@ async fn depose(scene: &mut Scene<'_>) -> Result<()> {
     let round = |scene: &Scene<'_>| scene.stage.world.metadata.image().remote().last_number();
     let last = round(scene);
     scene.watch(PROMPTLY, |scene| round(scene) > last).await?;
-    let world = scene.stage.world.clone();
-    for other in [PLANNER, other_follower(deposed)] {
-        let way = Way::to_port(&world.host(other), &world.host(deposed), CONTROLLER_PORT);
-        world.network.trouble(&[way], Trouble::Silence);
-    }
+    cut_off_controllers(scene, deposed);
     // The successor can acknowledge records only after the deposed leader has left the ISR.
     let others = vec![PLANNER, other_follower(deposed)];
     let replicas = scene.stage.partition(&of).replicas.to_vec();
@@ -133,29 +127,22 @@ async fn depose(scene: &mut Scene<'_>) -> Result<()> {
     let writer = scene.sites[0].hire(|client| client.write(EVENTS, 100));
     scene.watch(PROMPTLY / 2, |_| false).await?;
     writer.abort();
-    world.network.heal_all();
+    scene.stage.world.network.heal_all();
     reassign(scene, &of, replicas).await;
     Ok(())
 }
 
-/// Elects a leader whose high watermark lags behind the acknowledged records, and keeps it from advancing.
-async fn elect_laggard(scene: &mut Scene<'_>) -> Result<()> {
-    scene.count("lagging high watermark");
-    let (of, leader) = (partition(EVENTS, 0), follower(scene));
-    elect(scene, &of, leader).await;
-    scene.rest_commits(true);
-    let delay = Trouble::Delay(Duration::from_millis(300));
-    let ways = disturb(scene, (leader, PLANNER), delay);
-    scene.watch(Duration::from_secs(1), |_| false).await?;
-    disturb(scene, (other_follower(leader), PLANNER), Trouble::Firewall);
-    elect(scene, &of, PLANNER).await;
-    scene.stage.world.network.heal(&ways, delay);
-    let now = Some(Instant::now());
-    scene.watch(PROMPTLY, |scene| scene.sites[0].audit.newest > now).await.map(drop)
+/// Keeps all news of the other controllers from a follower.
+pub(super) fn cut_off_controllers(scene: &Scene<'_>, node: NodeId) {
+    let world = &scene.stage.world;
+    for other in [PLANNER, other_follower(node)] {
+        let way = Way::to_port(&world.host(other), &world.host(node), CONTROLLER_PORT);
+        world.network.trouble(&[way], Trouble::Silence);
+    }
 }
 
 /// Tries to make a replica the leader.
-async fn elect(scene: &Scene<'_>, of: &TopicPartition, leader: NodeId) {
+pub(super) async fn elect(scene: &Scene<'_>, of: &TopicPartition, leader: NodeId) {
     let mut replicas = scene.stage.partition(of).replicas.to_vec();
     replicas.sort_by_key(|id| *id != leader);
     reassign(scene, of, replicas).await;
@@ -163,13 +150,17 @@ async fn elect(scene: &Scene<'_>, of: &TopicPartition, leader: NodeId) {
     attempt(admin.elect_leaders(Election::Preferred, Some(std::slice::from_ref(of)))).await;
 }
 
-async fn reassign(scene: &Scene<'_>, of: &TopicPartition, replicas: Vec<NodeId>) {
+pub(super) async fn reassign(scene: &Scene<'_>, of: &TopicPartition, replicas: Vec<NodeId>) {
     let (admin, targets) = (scene.stage.admin(), [(of.clone(), Some(replicas))]);
     attempt(admin.reassign_each(&targets, ReplicationFactor::MayChange)).await;
 }
 
 /// Disturbs the packets from one broker to another, except those of the controllers.
-fn disturb(scene: &Scene<'_>, (from, to): (NodeId, NodeId), trouble: Trouble) -> [Way; 1] {
+pub(super) fn disturb(
+    scene: &Scene<'_>,
+    (from, to): (NodeId, NodeId),
+    trouble: Trouble,
+) -> [Way; 1] {
     let world = &scene.stage.world;
     let ways = [Way::to_port(&world.host(from), &world.host(to), PORT)];
     world.network.trouble(&ways, trouble);
@@ -186,6 +177,6 @@ fn follower(scene: &mut Scene<'_>) -> NodeId {
     NodeId(scene.stage.rng.random_range(2..=3))
 }
 
-fn other_follower(id: NodeId) -> NodeId {
+pub(super) fn other_follower(id: NodeId) -> NodeId {
     NodeId(5 - id.get())
 }

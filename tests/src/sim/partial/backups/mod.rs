@@ -10,6 +10,7 @@ mod disasters;
 mod faults;
 mod ledger;
 mod recovery;
+mod successions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -112,6 +113,9 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
     let mut scene = Scene { stage, sites: Vec::new() };
     scene.add(site);
     Box::pin(scene.await_backups()).await?;
+    if case != Case::CalmLoss {
+        Box::pin(successions::strike(&mut scene)).await?;
+    }
     for _ in 0..scene.stage.rng.random_range(2..=4) {
         if case != Case::CalmLoss && scene.stage.rng.random_ratio(1, 3) {
             faults::fail_store(&mut scene);
