@@ -51,9 +51,8 @@ impl SeaweedFs {
             identity(Self::READER, &["Read", "List"]),
         ]});
         fs::write(dir.path().join("identities.json"), identities.to_string())?;
-        let (filer, s3) = (free_port(), free_port());
-        let ports =
-            [("master", free_port()), ("volume", free_port()), ("filer", filer), ("s3", s3)];
+        let (master, filer, s3) = (free_port(), free_port(), free_port());
+        let ports = [("master", master), ("volume", free_port()), ("filer", filer), ("s3", s3)];
         let mut command = Command::new(weed);
         command.current_dir(dir.path()).args(ARGUMENTS.split(' '));
         for (part, port) in ports {
@@ -67,6 +66,12 @@ impl SeaweedFs {
         let bucket = format!("/buckets/{}/", Self::BUCKET);
         let created = http::request((Ipv4Addr::LOCALHOST, filer).into(), "POST", &bucket)?;
         ensure!(created.status == 201, "{created:?}: {}", child.output_tail());
+        // Until the bucket has a volume, a write may fail.
+        let assign = format!("/dir/assign?collection={}", Self::BUCKET);
+        let assigned = || http::get((Ipv4Addr::LOCALHOST, master).into(), &assign).ok();
+        let has_volume =
+            wait::until("a volume", LIMIT, || assigned().filter(|it| it.status == 200));
+        ensure!(has_volume.is_ok(), "{has_volume:?}: {}", child.output_tail());
         Ok(Self { _child: child, address, _dir: dir })
     }
 
