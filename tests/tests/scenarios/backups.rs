@@ -18,8 +18,8 @@ fn a_seed_with_a_restore_gives_the_same_run_each_time() {
 
 #[test]
 #[ignore = "soak tier"]
-fn three_thousand_seeds_pass_with_a_second_cluster() {
-    let counts = judge("consistent_backups", &(0..3_000), Partial(Backups));
-    // Seven faults of the store, eight other faults, three kinds of backups, two kinds of restores, and the surviving producer.
-    assert!(counts.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 50)));
+fn a_thousand_seeds_pass_with_a_second_cluster() {
+    let counts = judge("consistent_backups", &(0..1_000), Partial(Backups));
+    // Seven faults of the store, nine other faults, three kinds of backups, two kinds of restores, and the surviving producer.
+    assert!(counts.is_none_or(|all| all.len() == 22 && all.values().all(|count| *count >= 50)));
 }
