@@ -341,6 +341,12 @@ impl HostedPartition {
         Some((partition.offsets(), closure))
     }
 
+    /// Returns the size of a retired partition's batches, or `None` if it stays locked. Blocks.
+    pub(crate) fn retired_bytes(&self) -> Option<u64> {
+        let partition = self.monitor().lock(&self.partition, Patience::Brief)?;
+        Some(partition.log().size_bytes())
+    }
+
     fn release_waiters(&self, patience: Patience) {
         let partition = self.monitor().lock(&self.partition, patience);
         if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {

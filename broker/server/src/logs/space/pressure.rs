@@ -88,7 +88,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Remains) {
     let image = partitions.image();
     let mut holdings = remains.holdings(&image, |room| room.inodes);
-    holdings.sort_by_key(|(it, inodes)| remains.of(it.topic.id).bytes / inodes);
+    holdings.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
     let excess = inodes.relief(holdings.iter().map(|(_, inodes)| inodes).sum());
     let why = format!("a disk of broker {} is short of inodes", partitions.services.node_id);
     trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;

@@ -20,6 +20,8 @@ use crate::logs::dirs::LogDirId;
 pub(super) struct Room {
     pub(super) bytes: u64,
     pub(super) inodes: u64,
+    /// The bytes without those that an open segment has preallocated.
+    pub(super) written: u64,
 }
 
 /// The logs of deleted topics in a log dir, whether they have reached its trash or not.
@@ -36,6 +38,7 @@ impl Remains {
         let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.needless };
         sum.bytes += room.bytes;
         sum.inodes += room.inodes;
+        sum.written += room.written;
     }
 
     /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are erased.
@@ -75,13 +78,15 @@ impl Partitions {
             let path = store.path().join(Folder::Partition(hosted.id.clone()).name());
             let Ok(files) = store.disk().list(&path) else { continue };
             let infos = files.iter().filter_map(|it| store.disk().info(&path.join(&it.name)).ok());
-            let room = Room { bytes: infos.map(|it| it.len).sum(), inodes: files.len() as u64 + 1 };
+            let bytes = infos.map(|it| it.len).sum();
+            let written = hosted.retired_bytes().unwrap_or(bytes);
+            let room = Room { bytes, inodes: files.len() as u64 + 1, written };
             let is_given_up = image.trash().is_purged(id) || self.has_dropped(&image, id);
             logs.insert((id, hosted.id.partition), (room, !is_given_up));
         }
         // The trash comes second, so that it has the logs that have moved meanwhile.
         for copy in self.dirs.trashed().iter().filter(|copy| copy.log_dir == log_dir) {
-            let room = Room { bytes: copy.bytes, inodes: copy.inodes };
+            let room = Room { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
             logs.insert(copy.log.key(), (room, self.is_needed(&image, copy)));
         }
         let mut remains = Remains::default();
@@ -99,7 +104,7 @@ mod tests {
     #[test]
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
-        let room = Room { bytes: 400, inodes: 400 };
+        let room = Room { bytes: 400, inodes: 400, written: 400 };
         let relief = |it: &Remains| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
         let mut remains = Remains::default();
         remains.add(TopicId::ZERO, room, true);
