@@ -87,7 +87,7 @@ impl Layout {
         Ok(())
     }
 
-    /// Gives each replica the log dir with the least data so far, but a cordoned one only if there is no other.
+    /// Assigns each replica to the log dir with the least data so far. Cordoned dirs are used only if all are cordoned.
     pub(super) fn spread(&mut self, config: &BrokerConfig) {
         let mut loads = vec![0; config.cluster.log_dirs.len()];
         let mut place = |replica: &mut Replica, bytes: u64| {

@@ -36,8 +36,8 @@ use crate::process::start::StartArguments;
 /// nothing to the store. If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Exit codes: 0 restored, or the backup can be restored; 1 refused or failed; 2 an option is missing or invalid; 3 there \
-                  is no such backup."
+    after_help = "Exit codes: 0 restored, or the backup can be restored; 1 refused or failed; 2 an option is missing or invalid; 3 the \
+                  backup does not exist."
 )]
 pub struct Restore {
     #[command(flatten)]

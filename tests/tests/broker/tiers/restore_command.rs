@@ -76,7 +76,7 @@ fn dev_comes_back_from_a_folder_and_a_second_restore_must_name_the_cluster() {
     scene.expect("server restore", 1, "cannot restore this node");
 
     fs::remove_dir_all(scene.laptop.data()).expect("the data");
-    // A cluster that was never started is no candidate.
+    // The command ignores a cluster that was never started.
     scene.expect("server restore --dir unused", 0, "sapwood cluster backups claim");
     let output = scene.run("server restore --dir counted");
     let last = output.lines().rfind(|line| line.starts_with("restored "));

@@ -81,8 +81,8 @@ impl<W: Waiter> Partition<W> {
         self.tier().map_or(counted, |tier| counted.min(tier.position(self.log.start_offset())))
     }
 
-    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then. There is no hurry
-    /// if they stay until a run is due anyway.
+    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then.
+    /// Does nothing if a run is due before they expire.
     pub fn await_upload(&mut self, up_to: Offset, delete_retention_ms: i64) {
         if delete_retention_ms >= PendingRecords::AGE_MAX.as_millis() as i64 {
             return;

@@ -129,7 +129,7 @@ impl Partitions {
         let is_compacted = partition.tier()?.log().is_compacted;
         let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
         let gives_up = if is_compacted {
-            // Runs that nobody continues would keep tombstones in the log for ever.
+            // Without further uploads, these runs would make the cleaner keep tombstones forever.
             !config.cleanup_policy.compact || !self.backs_up(hosted, config)
         } else {
             let is_unfit = !config.remote_backup_enable || config.cleanup_policy.compact;
