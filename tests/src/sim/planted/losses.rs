@@ -84,7 +84,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a test suite's empty topics push another deleted topic out of the trash",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
-        place: "«remains.of(it.topic.id).bytes / inodes»",
+        place: "«remains.of(it.topic.id).written / inodes»",
         wrong: "0",
     },
     Planted {
