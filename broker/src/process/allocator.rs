@@ -3,6 +3,7 @@
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a flood of large requests, that is more
 //! than the accounts hold, and a small container has no room for it (docs/decisions/accounts.md).
 
+use std::ffi::c_int;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::thread;
@@ -19,10 +20,12 @@ const CALM_INTERVAL: Duration = Duration::from_millis(250);
 /// The interval while it is scarce.
 const SCARCE_INTERVAL: Duration = Duration::from_millis(20);
 
-#[expect(unsafe_code, reason = "the crate mimalloc does not wrap this function")]
-// SAFETY: this is the signature in mimalloc.h, and any thread may call it at any time.
+#[expect(unsafe_code, reason = "no crate wraps these functions in a way that we can use")]
+// SAFETY: these are the signatures in mimalloc.h and unistd.h, and any thread may call them at any time.
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
+    /// The function of rustix asks the kernel for the address of the vDSO, and crashes under Valgrind, which unmaps that.
+    safe fn getpagesize() -> c_int;
 }
 
 /// Starts a thread that purges freed memory whenever the process has more than a quarter of `memory_bytes`. It does nothing on a system
@@ -52,7 +55,7 @@ fn anonymous_bytes(statm: &File) -> Option<usize> {
     let mut pages = std::str::from_utf8(&line[..len]).ok()?.split_whitespace().skip(1);
     let resident: usize = pages.next()?.parse().ok()?;
     let backed: usize = pages.next()?.parse().ok()?;
-    resident.checked_sub(backed)?.checked_mul(rustix::param::page_size())
+    resident.checked_sub(backed)?.checked_mul(usize::try_from(getpagesize()).ok()?)
 }
 
 #[cfg(test)]
