@@ -1,7 +1,7 @@
 //! The inventory of the cache: decides which load starts next, and which items make room for it. It does no I/O.
 //!
 //! - An item counts from the start of its load. All fit into the capacity, unless a single one is larger.
-//! - Passed items go once three quarters are in use. The allocator keeps freed memory for a second, and that needs room too.
+//! - Passed items go once half is in use. The allocator keeps freed memory for a second, and that needs room too.
 //! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
 //! - A tenant loads only within its share, in which the items that it has passed do not count.
 //! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is slow, but makes progress.
@@ -225,7 +225,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
             let Some((_, key)) = victim else { return Room::Refused };
             self.unlink(key);
         }
-        while exceeds(self.used, bytes, capacity - capacity / 4)
+        while exceeds(self.used, bytes, capacity / 2)
             && let Some((_, key)) = self.oldest_passed()
         {
             self.unlink(key);
@@ -396,14 +396,14 @@ mod tests {
     }
 
     #[test]
-    fn passed_items_leave_a_quarter_of_the_cache_free() {
+    fn passed_items_leave_half_of_the_cache_free() {
         let mut cache = Small::default();
         for key in 0..10 {
             cache.request("ada", Claim::Awaited, [key]);
             assert_eq!(cache.load(40, START), [key]);
             cache.claim("ada", Claim::Passed, key);
         }
-        assert_eq!(Vec::from_iter(cache.0.range(0..=9).map(|(key, ())| key)), [7, 8, 9]);
+        assert_eq!(Vec::from_iter(cache.0.range(0..=9).map(|(key, ())| key)), [8, 9]);
     }
 
     #[test]
