@@ -186,3 +186,13 @@ fn malformed_settings_of_the_store_stop_the_start() {
         assert!(said.contains(key) && !said.contains(SECRET), "{key}={value}: {said}");
     }
 }
+
+/// Regression: a write created the folder again, which would hide objects below a mount point.
+#[tokio::test]
+async fn a_folder_that_has_vanished_is_not_created_again() {
+    let (dir, store) = folder_with_backup().await;
+    fs::remove_dir_all(dir.path()).expect("the folder goes away");
+    let refused = put(&*store, "backups/cluster/2", "backup").await.expect_err("it has no folder");
+    assert_eq!(refused.kind, StoreErrorKind::Unavailable);
+    assert!(!dir.path().exists());
+}

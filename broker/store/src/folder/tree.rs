@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -29,11 +30,13 @@ const CREATE_ATTEMPTS: usize = 100;
 pub(super) struct Tree {
     root: PathBuf,
     is_read_only: bool,
+    /// True once a write has found or created the root.
+    has_root: AtomicBool,
 }
 
 impl Tree {
     pub(super) fn new(root: PathBuf, is_read_only: bool) -> Self {
-        Self { root, is_read_only }
+        Self { root, is_read_only, has_root: AtomicBool::new(false) }
     }
 
     pub(super) fn root(&self) -> &Path {
@@ -45,7 +48,8 @@ impl Tree {
         let path = self.path_of(key)?;
         let existing = self.root.ancestors().find(|dir| dir.exists()).unwrap_or(&self.root);
         let temporary = path.with_file_name(format!("{TEMPORARY_PREFIX}{}", Uuid::new_v4()));
-        let written = write_file(&temporary, parts).and_then(|()| fs::rename(&temporary, &path));
+        let written =
+            self.write_file(&temporary, parts).and_then(|()| fs::rename(&temporary, &path));
         if written.is_err() {
             // A later listing removes the file if this fails too.
             let _ = self.remove_file(&temporary);
@@ -113,6 +117,46 @@ impl Tree {
         Ok(())
     }
 
+    fn write_file(&self, path: &Path, parts: &[Bytes]) -> io::Result<()> {
+        let mut file = self.create_with_dirs(path)?;
+        for part in parts {
+            file.write_all(part)?;
+        }
+        file.sync_all()
+    }
+
+    /// Creates a file and its directories, which a deletion may remove until the file exists.
+    fn create_with_dirs(&self, path: &Path) -> io::Result<File> {
+        let create = || {
+            path.parent().map_or(Ok(()), |dir| self.create_dirs(dir))?;
+            File::create_new(path)
+        };
+        for _ in 1..CREATE_ATTEMPTS {
+            match create() {
+                Err(error)
+                    if matches!(
+                        error.kind(),
+                        ErrorKind::NotFound | ErrorKind::StaleNetworkFileHandle
+                    ) => {}
+                outcome => return outcome,
+            }
+        }
+        create()
+    }
+
+    /// Creates a directory and its parents. It creates the root only once: one that has vanished is probably no longer mounted.
+    fn create_dirs(&self, dir: &Path) -> io::Result<()> {
+        if !self.has_root.load(Ordering::Relaxed) {
+            fs::create_dir_all(&self.root)?;
+            self.has_root.store(true, Ordering::Relaxed);
+        }
+        let below_root = Vec::from_iter(dir.ancestors().take_while(|dir| *dir != self.root));
+        below_root.into_iter().rev().try_for_each(|dir| match fs::create_dir(dir) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+            outcome => outcome,
+        })
+    }
+
     /// Returns the path of a key, which is always below the root.
     fn path_of(&self, key: &str) -> io::Result<PathBuf> {
         if key.split('/').any(|name| name.is_empty() || name.starts_with('.')) {
@@ -120,36 +164,6 @@ impl Tree {
         }
         Ok(self.root.join(key))
     }
-}
-
-fn write_file(path: &Path, parts: &[Bytes]) -> io::Result<()> {
-    let mut file = create_with_dirs(path)?;
-    for part in parts {
-        file.write_all(part)?;
-    }
-    file.sync_all()
-}
-
-/// Creates a file and its directories, which a deletion may remove until the file exists.
-fn create_with_dirs(path: &Path) -> io::Result<File> {
-    let create = || {
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        File::create_new(path)
-    };
-    for _ in 1..CREATE_ATTEMPTS {
-        match create() {
-            // `create_dir_all` reports the last kind if a directory vanishes while it looks.
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    ErrorKind::NotFound
-                        | ErrorKind::StaleNetworkFileHandle
-                        | ErrorKind::AlreadyExists
-                ) => {}
-            outcome => return outcome,
-        }
-    }
-    create()
 }
 
 fn sync_dir(dir: &Path) -> io::Result<()> {
