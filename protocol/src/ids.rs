@@ -211,6 +211,8 @@ impl TopicName {
     pub const TRANSACTION_STATE: &'static str = "__transaction_state";
     /// The topic that stores the state of share groups.
     pub const SHARE_GROUP_STATE: &'static str = "__share_group_state";
+    /// The topic in which a schema registry stores its schemas.
+    pub const SCHEMAS: &'static str = "_schemas";
 }
 
 impl std::ops::Deref for TopicName {

@@ -10,13 +10,13 @@ use protocol::cordon;
 use super::cluster::Cluster;
 use super::group::GroupSettings;
 use super::layers::Layers;
-use super::listener_tls::{HTTP, check_controllers};
+use super::listener_tls::{HTTP, check_controllers, of_registry};
 use super::listeners::ListenerName;
 use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
 use super::rows::{
     Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Queues,
-    Remote, Replication, Telemetry, Tls, Topics, Transactions, Zookeeper,
+    Remote, Replication, Schemas, Telemetry, Tls, Topics, Transactions, Zookeeper,
 };
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
@@ -64,6 +64,10 @@ pub struct BrokerConfig {
     pub http_tls: Option<Tls>,
     /// Links to other clusters.
     pub links: Links,
+    /// The schema registry.
+    pub schemas: Schemas,
+    /// The certificates of the schema registry's listener, if it uses TLS.
+    pub registry_tls: Option<Tls>,
     /// The ZooKeeper service.
     pub zookeeper: Zookeeper,
     /// The object store.
@@ -102,9 +106,12 @@ impl BrokerConfig {
             .is_secure
             .then(|| reader.for_listener(&ListenerName::new(HTTP), Tls::read));
         let links = Links::read(&mut reader);
+        let schemas = Schemas::read(&mut reader);
         let zookeeper = Zookeeper::read(&mut reader);
         let remote = Remote::read(&mut reader);
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
+        let registry_tls =
+            schemas.listener.is_secure.then(|| of_registry(&mut reader, &cluster.listeners));
         let config = Self {
             cluster,
             node,
@@ -122,6 +129,8 @@ impl BrokerConfig {
             telemetry,
             http_tls,
             links,
+            schemas,
+            registry_tls,
             zookeeper,
             remote,
         };

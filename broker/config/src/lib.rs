@@ -62,6 +62,7 @@ pub use check::Check;
 pub use cluster::Cluster;
 pub use grant::{DelegatingKey, Grant};
 pub use group::GroupSettings;
+pub use images::registry::RegistryContainer;
 pub use layers::{Layers, Origin, Overrides, StaticValue};
 pub use listener::Listener;
 pub use listener_limits::ListenerLimits;

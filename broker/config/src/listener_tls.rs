@@ -20,7 +20,7 @@ pub(crate) fn check(
         is_mapped
             || for_controllers.contains(name)
             || listeners.iter().any(|listener| listener.name == *name)
-            || *name == ListenerName::new(HTTP)
+            || [HTTP, REGISTRY].map(ListenerName::new).contains(name)
     };
     let statics = reader.layers().statics();
     let stray = statics.iter().filter_map(|(key, setting)| {
@@ -99,6 +99,21 @@ pub(crate) fn check_controllers(
 
 /// The listener name for the certificates of `http.listener`.
 pub(crate) const HTTP: &str = "HTTP";
+
+/// The listener name for the certificates of `schema.registry.listener`.
+const REGISTRY: &str = "REGISTRY";
+
+/// Returns the TLS settings of `schema.registry.listener`. A certificate replaces a login there. So the general `ssl.client.auth`
+/// applies only if a listener for clients accepts a certificate alone.
+pub(crate) fn of_registry(reader: &mut Reader<'_>, listeners: &[Listener]) -> Tls {
+    let name = ListenerName::new(REGISTRY);
+    let mut tls = reader.for_listener(&name, Tls::read);
+    let has_ssl = |it: &Listener| !it.for_controllers && it.protocol == SecurityProtocol::Ssl;
+    if !listeners.iter().any(has_ssl) && !reader.is_set(&name.key("ssl.client.auth")) {
+        tls.ssl_client_auth = ClientAuth::None;
+    }
+    tls
+}
 
 pub(crate) fn tls(
     reader: &mut Reader<'_>,

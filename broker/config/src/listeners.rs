@@ -101,7 +101,7 @@ impl fmt::Display for HostPort {
     }
 }
 
-/// The value of `http.listener`.
+/// The value of `http.listener` or `schema.registry.listener`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpListener {
     /// The address; `None` if HTTP is disabled.

@@ -1,18 +1,20 @@
 //! Decodes the keys and values of records for display.
 
-use std::fmt::Write;
 use std::time::Duration;
 
+use bytes::Bytes;
 use client::consumer::Record;
 use client::coordinator_topics::CoordinatorTopic;
 use client::filter;
-use protocol::ids::TimestampMs;
-use serde::de::IgnoredAny;
+use schemas::{Decoded, Schema, SchemaId};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::allowance::Allowance;
-use super::avro::{self, Schema};
+use super::query::ClusterQuery;
+use super::schema_cache::TOO_SLOW;
 use super::search::{self, Level, PAGE_WORKERS};
+use super::text::{as_text, cut, hex_dump, indent, indented, readable, time};
 
 /// The maximum number of characters of a key or value that are shown in a list of records.
 pub(crate) const LISTED_CHARS: usize = 2000;
@@ -24,16 +26,23 @@ const ELEMENTS_MAX: usize = 100;
 const COPIES: usize = 3;
 /// The time for which the values of one page are decoded.
 const DECODE_TIME: Duration = Duration::from_secs(1);
+/// The time for which a page waits for the schemas of its records.
+const LOOKUP_TIME: Duration = Duration::from_secs(1);
+/// The remark on a value that is JSON as it is.
+const JSON: &str = "JSON";
+
+/// The name of the registered schema that has decoded a value, or the reason why it could not.
+type Origin = Result<String, String>;
 
 /// The way in which values are shown.
 #[derive(Debug)]
 pub(crate) enum Format {
-    /// JSON, Avro container files and text are recognized. Anything else is shown in hexadecimal.
+    /// Registered schemas, JSON, Avro container files and text are recognized. Anything else is shown in hexadecimal.
     Auto,
     Text,
     Json,
     Hex,
-    /// Avro, with the writer's schema unless the values are container files.
+    /// Avro, with the writer's schema unless the values are container files or name a registered schema.
     Avro(Option<Schema>),
     /// Text or hexadecimal, because the page has run out of time.
     Undecoded,
@@ -59,6 +68,8 @@ pub(crate) struct DisplayRecord {
     pub(crate) value: Option<String>,
     /// The format in which the value is shown, or the reason why it is not in the chosen one.
     pub(crate) remark: String,
+    /// True if the value is shown as the JSON that filters see.
+    pub(crate) has_fields: bool,
     pub(crate) headers: Vec<(String, Option<String>)>,
     /// The number of headers, including those that are not shown.
     pub(crate) header_count: usize,
@@ -82,9 +93,11 @@ impl Decoder {
     /// Decodes records on a thread where it delays nothing else. Records that it has no time for are shown without decoding.
     pub(crate) async fn decode_all(
         mut self,
+        inquiry: &ClusterQuery,
         user: &Allowance,
         records: Vec<Record>,
     ) -> Vec<DisplayRecord> {
+        let registered = registered(inquiry, user, &records).await;
         let payer = user.clone();
         let decode = move || {
             let _charge =
@@ -95,21 +108,37 @@ impl Decoder {
                 if Instant::now() > deadline {
                     self.format = Format::Undecoded;
                 }
-                shown.push(self.decode(record, deadline));
+                let registered = registered.as_ref().filter(|_| Instant::now() <= deadline);
+                let (plain, origin) = unframe(record, registered);
+                let _plain = origin.is_some().then(|| payer.charge_step(search::size(&plain)));
+                shown.push(self.decode(record, &plain, origin, deadline));
             }
             shown
         };
         PAGE_WORKERS.run(user, decode).await.unwrap_or_default()
     }
 
-    /// Formats a record. Columns stay empty after the deadline, since each one reads the whole value.
-    fn decode(&self, record: &Record, deadline: Instant) -> DisplayRecord {
-        let (value, remark) = record.value.as_deref().map(|value| self.value(value)).unzip();
+    /// Formats a record, given the results of [`unframe`]. Columns stay empty after the deadline, since each one reads the whole value.
+    fn decode(
+        &self,
+        record: &Record,
+        plain: &Record,
+        origin: Option<Origin>,
+        deadline: Instant,
+    ) -> DisplayRecord {
+        let is_wanted = matches!(self.format, Format::Auto | Format::Json | Format::Avro(None));
+        let origin = origin.filter(|_| is_wanted);
+        let is_registered = matches!(origin, Some(Ok(_)));
+        let value = match origin {
+            Some(origin) => plain.value.as_deref().map(|value| self.framed_value(value, origin)),
+            None => record.value.as_deref().map(|value| self.value(value)),
+        };
+        let (value, remark) = value.unzip();
         let short = |data: &[u8]| cut(&readable(data, self.chars_max / 10), self.chars_max / 10);
         let headers = record.headers.iter().take(HEADERS_MAX);
         let headers =
             headers.map(|header| (short(&header.key), header.value.as_deref().map(short)));
-        let key = record.key.as_deref().map(|key| readable(key, self.chars_max));
+        let key = plain.key.as_deref().map(|key| readable(key, self.chars_max));
         let (key, value, remark) = match self.of_coordinator(record) {
             Some((key, value)) => (Some(key), value, None),
             None => (key, value, remark),
@@ -117,7 +146,7 @@ impl Decoder {
         let column = |name: &String| {
             let texts = match Instant::now() > deadline {
                 true => Vec::new(),
-                false => filter::texts(name, record, ELEMENTS_MAX),
+                false => filter::texts(name, plain, ELEMENTS_MAX),
             };
             let text = cut(&texts.join(", "), self.chars_max / 4);
             Cell {
@@ -133,10 +162,11 @@ impl Decoder {
             time: time(record.timestamp),
             key: key.map(|key| cut(&key, self.chars_max)),
             value: value.map(|value| cut(&value, self.chars_max)),
+            has_fields: is_registered || remark.as_deref() == Some(JSON),
             remark: remark.unwrap_or_default(),
             headers: headers.collect(),
             header_count: record.headers.len(),
-            level: Level::of(record.value.as_deref()),
+            level: Level::of(plain.value.as_deref()),
             bytes: search::size(record),
         }
     }
@@ -150,19 +180,27 @@ impl Decoder {
         Some((decoded.key.to_string(), decoded.value.map(|(_, fields)| fields.to_string())))
     }
 
+    /// Like [`Self::value`], for a value that names a registered schema.
+    fn framed_value(&self, plain: &[u8], origin: Origin) -> (String, String) {
+        match origin {
+            Ok(schema) => (indent(&String::from_utf8_lossy(plain), self.chars_max), schema),
+            Err(why) => {
+                (readable(plain, self.chars_max), format!("not decoded: {}", cut(&why, 200)))
+            }
+        }
+    }
+
     /// Returns the text of a value, and a remark on its format.
     fn value(&self, data: &[u8]) -> (String, String) {
         let chars = self.chars_max;
         let avro = |schema| {
-            let (value, framing) = avro::decode(data, schema).map_err(|why| ("Avro", why))?;
+            let (value, framing) = decode_avro(data, schema).map_err(|why| ("Avro", why))?;
             Ok((indent(&value.to_string(), chars), framing))
         };
-        let json =
-            || serde_json::from_slice::<IgnoredAny>(data).map(|_| String::from_utf8_lossy(data));
         let decoded = match &self.format {
-            Format::Auto if avro::is_container(data) => avro(None),
-            Format::Auto => Ok(match (json(), as_text(data)) {
-                (Ok(json), _) => (indent(&json, chars), "JSON".into()),
+            Format::Auto if schemas::is_container(data) => avro(None),
+            Format::Auto => Ok(match (indented(data, chars), as_text(data)) {
+                (Ok(json), _) => (json, JSON.into()),
                 (_, Some(text)) => (cut(text, chars), "text".into()),
                 (_, None) => (readable(data, chars), "binary".into()),
             }),
@@ -170,9 +208,9 @@ impl Decoder {
                 let shown = &data[..data.len().min(4 * (chars + 1))];
                 Ok((String::from_utf8_lossy(shown).into_owned(), "text".into()))
             }
-            Format::Json => json()
-                .map(|json| (indent(&json, chars), "JSON".into()))
-                .map_err(|error| ("JSON", error.to_string())),
+            Format::Json => indented(data, chars)
+                .map(|json| (json, JSON.into()))
+                .map_err(|error| (JSON, error.to_string())),
             Format::Hex => Ok((hex_dump(data, chars), "hex".into())),
             Format::Avro(schema) => avro(schema.as_ref()),
             Format::Undecoded => Err(("decoded", "the page ran out of time".into())),
@@ -183,99 +221,50 @@ impl Decoder {
     }
 }
 
-fn as_text(data: &[u8]) -> Option<&str> {
-    let is_binary = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t' | '\u{1b}');
-    str::from_utf8(data).ok().filter(|text| !text.contains(is_binary))
+/// Returns a decoder for the registered schemas of these records. Leaves a note if the registry is too slow.
+pub(crate) async fn registered(
+    inquiry: &ClusterQuery,
+    user: &Allowance,
+    records: &[Record],
+) -> Option<schemas::Decoder> {
+    let decoder = inquiry.schemas.decoder_for(records, user, LOOKUP_TIME).await;
+    if decoder.is_none() {
+        inquiry.note(TOO_SLOW.into());
+    }
+    decoder
 }
 
-/// Returns the beginning of text as it is, and that of binary data as hexadecimal digits.
-fn readable(data: &[u8], chars_max: usize) -> String {
-    if let Some(text) = as_text(data) {
-        return cut(text, chars_max);
+/// Returns a record as filters see it, with JSON in the place of a key or value that has a registered schema, and the origin of its value.
+fn unframe(record: &Record, registered: Option<&schemas::Decoder>) -> (Record, Option<Origin>) {
+    let mut plain = record.clone();
+    let Some(registered) = registered else { return (plain, None) };
+    if let Some(Ok(key)) = registered.key(record) {
+        plain.key = Some(Bytes::from(key.value.to_string()));
     }
-    let shown = chars_max / 16;
-    let digits: String = data.iter().take(shown).map(|byte| format!("{byte:02x}")).collect();
-    format!("0x{digits}{}", if data.len() > shown { "…" } else { "" })
+    let origin = registered.value(record).map(|decoded| {
+        let Decoded { value, format, id } = decoded?;
+        plain.value = Some(Bytes::from(value.to_string()));
+        Ok(match id {
+            SchemaId::Number(id) => format!("{format}, schema id {id}"),
+            SchemaId::Guid(guid) => format!("{format}, schema {guid}"),
+        })
+    });
+    (plain, origin)
 }
 
-fn cut(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
+/// Decodes a container file, or a datum with the writer's schema. Returns the value and the name of its framing.
+fn decode_avro(data: &[u8], schema: Option<&Schema>) -> Result<(Value, String), String> {
+    if schemas::is_container(data) {
+        return Ok((schemas::decode_container(data)?, "Avro container".into()));
     }
-}
-
-/// Formats data like `xxd`. Stops once the text is longer than `chars_max`.
-fn hex_dump(data: &[u8], chars_max: usize) -> String {
-    let mut text = String::new();
-    for (line, bytes) in data.chunks(16).enumerate().take(chars_max / 50) {
-        let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        let letter = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { '.' };
-        let letters: String = bytes.iter().map(letter).collect();
-        let _ = writeln!(text, "{:04x}  {:47}  {letters}", line * 16, digits.join(" "));
+    let schema = schema.ok_or(
+        "the value is no container file and names no known schema, so it needs a writer schema",
+    )?;
+    // A plain datum may begin with a zero too. The framing that accounts for every byte is the right one.
+    if let [0, a, b, c, d, datum @ ..] = data
+        && let Ok(value) = schema.decode(datum)
+    {
+        return Ok((value, format!("Avro, schema id {}", u32::from_be_bytes([*a, *b, *c, *d]))));
     }
-    text
-}
-
-/// Indents valid JSON, and stops once the text is longer than `chars_max`. It copies the text instead of parsing it, because a parser
-/// would round large numbers and drop repeated keys.
-fn indent(json: &str, chars_max: usize) -> String {
-    let (mut text, mut depth, mut is_quoted, mut is_escaped) = (String::new(), 0, false, false);
-    let mut last = ' ';
-    for c in json.chars() {
-        if text.len() > chars_max * 4 {
-            break;
-        }
-        if is_quoted {
-            (is_quoted, is_escaped) = (is_escaped || c != '"', !is_escaped && c == '\\');
-            text.push(c);
-            continue;
-        }
-        if c.is_whitespace() {
-            continue;
-        }
-        let (has_opened, closes) = (matches!(last, '{' | '['), matches!(c, '}' | ']'));
-        depth = depth + usize::from(has_opened) - usize::from(closes);
-        if last == ',' || has_opened != closes {
-            let _ = write!(text, "\n{:1$}", "", depth.min(64) * 2);
-        }
-        text.push(c);
-        text.extend((c == ':').then_some(' '));
-        (is_quoted, last) = (c == '"', c);
-    }
-    text
-}
-
-/// Formats a time in UTC, to the millisecond.
-fn time(at: TimestampMs) -> String {
-    match jiff::Timestamp::from_millisecond(at.get()) {
-        Ok(time) if at.get() >= 0 => time.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string(),
-        _ => "no time".to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn text_is_shown_as_text_and_other_bytes_in_hexadecimal() {
-        assert_eq!(readable("größer\n".as_bytes(), 64), "größer\n");
-        assert_eq!(readable(&[0, 255], 64), "0x00ff");
-        assert_eq!(readable(&[0x80; 5], 64), "0x80808080…");
-        assert_eq!(cut("äää", 2), "ää…");
-    }
-
-    #[test]
-    fn indentation_changes_only_the_white_space_between_tokens() {
-        let json = r#"{"a" :[1e400, {}],"a":"\\\"{, "}"#;
-        let indented = "{\n  \"a\": [\n    1e400,\n    {}\n  ],\n  \"a\": \"\\\\\\\"{, \"\n}";
-        assert_eq!(indent(json, 100), indented);
-    }
-
-    #[test]
-    fn a_time_is_in_utc() {
-        assert_eq!(time(TimestampMs(1_700_000_000_123)), "2023-11-14 22:13:20.123");
-        assert_eq!(time(TimestampMs(-1)), "no time");
-    }
+    Ok((schema.decode(data)?, "Avro".into()))
 }

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use client::address::Address;
 use client::platform::is_loopback;
-use config::{BrokerConfig, Listener};
+use config::BrokerConfig;
 use server::lifecycle::registration::host_name;
 
 const METRICS_ONLY: &str = "This port serves only metrics and health checks (http.console.mode).";
@@ -25,25 +25,15 @@ pub(crate) struct Exposure {
 
 impl Exposure {
     pub(crate) fn new(config: &BrokerConfig, address: Option<SocketAddr>) -> Self {
-        let (telemetry, listeners) = (&config.telemetry, &config.cluster.listeners);
+        let telemetry = &config.telemetry;
         let is_local = address.is_none_or(|address| address.ip().is_loopback());
         let has_login = !config.authorization.authorizer_class_name.is_empty();
         let own = telemetry.http_listener.address.as_ref().map(|address| &address.host);
-        let has_clients = listeners.iter().any(|listener| !listener.for_controllers);
-        let is_as_open = |listener: &Listener| {
-            let host = &listener.bind.host;
-            let is_everywhere =
-                host.is_empty() || host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
-            listener.for_controllers != has_clients
-                && !listener.authenticates()
-                && (is_local || is_everywhere || Some(host) == own)
-        };
         let closed = match telemetry.http_console_mode.as_str() {
             "metrics-only" => Some(METRICS_ONLY),
-            _ => (!has_login && !listeners.iter().any(is_as_open)).then_some(BYPASS),
+            _ => (!has_login && !has_open_listener(config, own, is_local)).then_some(BYPASS),
         };
-        let advertised = listeners.iter().filter_map(|it| Some(&it.advertised.as_ref()?.host));
-        let hosts = telemetry.http_allowed_hosts.iter().chain(own).chain(advertised).cloned();
+        let hosts = configured_names(config).chain(own.cloned());
         // A browser does not send the password of one site to another.
         let hosts = (is_local || !has_login).then(|| hosts.chain([host_name()]).collect());
         Self { is_local, closed, hosts }
@@ -55,10 +45,38 @@ impl Exposure {
     /// pages. The header then has the site's name. An IP address cannot be rebound.
     pub(crate) fn serves(&self, header: &str) -> bool {
         let Some(known) = &self.hosts else { return true };
-        header.parse().is_ok_and(|Address { host, .. }| {
-            is_loopback(&host)
-                || host.parse::<IpAddr>().is_ok()
-                || known.iter().any(|name| name.eq_ignore_ascii_case(&host))
-        })
+        header.parse().is_ok_and(|Address { host, .. }| is_among(&host, known))
     }
+}
+
+/// Returns whether everyone who reaches a port can also use a listener without a login. `own` is the host that the port binds.
+pub(crate) fn has_open_listener(
+    config: &BrokerConfig,
+    own: Option<&String>,
+    is_local: bool,
+) -> bool {
+    let listeners = &config.cluster.listeners;
+    let has_clients = listeners.iter().any(|listener| !listener.for_controllers);
+    listeners.iter().any(|listener| {
+        let host = &listener.bind.host;
+        let is_everywhere =
+            host.is_empty() || host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
+        listener.for_controllers != has_clients
+            && !listener.authenticates()
+            && (is_local || is_everywhere || Some(host) == own)
+    })
+}
+
+/// Returns the host names of the broker that its configuration has.
+pub(crate) fn configured_names(config: &BrokerConfig) -> impl Iterator<Item = String> {
+    let listeners = config.cluster.listeners.iter();
+    let advertised = listeners.filter_map(|it| Some(&it.advertised.as_ref()?.host));
+    config.telemetry.http_allowed_hosts.iter().chain(advertised).cloned()
+}
+
+/// Returns whether a host has one of these names, or cannot be rebound.
+pub(crate) fn is_among(host: &str, names: &[String]) -> bool {
+    is_loopback(host)
+        || host.parse::<IpAddr>().is_ok()
+        || names.iter().any(|name| name.eq_ignore_ascii_case(host))
 }

@@ -5,7 +5,7 @@
 //! The brokers check all other permissions, because pages send their requests as that user ([`super::sessions`]). Health checks
 //! need no login, because supervisors have no credentials.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,8 +14,6 @@ use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use config::SecurityProtocol;
 use parking_lot::Mutex;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
@@ -23,11 +21,12 @@ use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::access::LoginThrottle;
 use server::access::audit::{ANONYMOUS, Client, Interface};
-use server::access::auth::{Requester, is_password};
+use server::access::auth::Requester;
 use server::access::permissions::Permissions;
 use server::scheduling::{Origin, Tenant};
 
 use super::exposure::BYPASS;
+use super::login::{Login, Rejection, Verified};
 use super::state::Console;
 
 /// The client at the other end of a connection.
@@ -36,8 +35,9 @@ pub(crate) struct Visitor {
     address: SocketAddr,
     /// The connection takes its turns as the first user that logs in on it.
     origin: Origin,
-    /// The user of its last request. Every request has the password, but only a change of this user is audited as a login.
-    user: Mutex<Option<String>>,
+    /// The principal of its last login.
+    principal: Mutex<Option<Arc<str>>>,
+    pub(crate) verified: Mutex<Option<Verified>>,
     is_admitted: AtomicBool,
 }
 
@@ -47,7 +47,8 @@ impl Visitor {
         Arc::new(Self {
             address,
             origin,
-            user: Mutex::default(),
+            principal: Mutex::default(),
+            verified: Mutex::default(),
             is_admitted: AtomicBool::new(false),
         })
     }
@@ -57,16 +58,39 @@ impl Visitor {
         self.origin.clone()
     }
 
-    /// Returns whether one of its requests has passed [`require_login`].
+    pub(crate) fn address(&self) -> IpAddr {
+        self.address.ip()
+    }
+
+    /// Returns the principal of its certificate.
+    pub(crate) fn tls_principal(&self) -> Option<&Arc<str>> {
+        self.origin.tls_principal.get()
+    }
+
+    /// Describes it for the audit log.
+    pub(crate) fn client(&self, principal: Arc<str>) -> Client {
+        Client::new(principal, self.address(), "", Interface::Http)
+    }
+
+    /// Records a login. Returns whether the last one was by another principal.
+    pub(crate) fn change_principal(&self, principal: &Arc<str>) -> bool {
+        self.origin.user.get_or_init(|| Arc::clone(principal));
+        self.principal.lock().replace(Arc::clone(principal)).as_ref() != Some(principal)
+    }
+
+    /// Records that one of its requests has had the login that the port requires.
+    pub(crate) fn admit(&self) {
+        self.is_admitted.store(true, Relaxed);
+    }
+
+    /// Returns whether it was ever admitted.
     pub(crate) fn is_admitted(&self) -> bool {
         self.is_admitted.load(Relaxed)
     }
 
     /// Returns the tenant of its last request.
     pub(crate) fn tenant(&self) -> Tenant {
-        let principal =
-            self.user.lock().as_ref().map(|user| Arc::<str>::from(format!("User:{user}")));
-        Tenant::of(principal.as_ref(), self.address.ip())
+        Tenant::of(self.principal.lock().as_ref(), self.address())
     }
 }
 
@@ -158,8 +182,7 @@ pub(crate) async fn require_login(
     };
     let mut principal = ANONYMOUS.to_owned();
     if broker.authorizer().is_some() {
-        let Some((user, password)) = credentials(request.headers()) else { return ask_for_login() };
-        let permissions = match log_in(broker, &from, &user, &password).await {
+        let permissions = match log_in(broker, &from, request.headers()).await {
             Ok(permissions) => permissions,
             Err(response) => return response,
         };
@@ -174,7 +197,7 @@ pub(crate) async fn require_login(
         }
         request.extensions_mut().insert(permissions);
     }
-    from.is_admitted.store(true, Relaxed);
+    from.admit();
     request.extensions_mut().insert(Impersonation { principal, address: from.address.ip() });
     next.run(request).await
 }
@@ -195,43 +218,21 @@ fn ask_for_login() -> Response {
     (StatusCode::UNAUTHORIZED, challenge, text).into_response()
 }
 
-/// Parses the user and password from a `Basic …` header.
-fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
-    let encoded = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Basic ")?;
-    let credentials = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
-    credentials.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
-}
-
 /// Returns the user's rights, if the password is right.
 async fn log_in(
     broker: &Broker,
     from: &Visitor,
-    user: &str,
-    password: &str,
+    headers: &HeaderMap,
 ) -> Result<Permissions, Response> {
-    let (image, config, access) = (broker.image(), broker.config(), broker.access());
-    let (address, platform) = (from.address.ip(), broker.platform());
-    let client = |principal: &str| Client::new(principal.into(), address, "", Interface::Http);
-    let verify = || {
-        let logins = config.cluster.listeners.iter().filter_map(|it| it.logins.as_ref());
-        is_password(logins, image.users(), user, password).then_some(()).ok_or_else(|| {
-            access.record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
-        })
-    };
-    // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over for each request would start a hundred
-    // threads, and the allocator keeps megabytes for each.
-    let attempt = access.logins.attempt((address, Some(user)), platform.clock.instant(), verify);
-    let Some((verified, delay)) = attempt else {
-        return Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response());
-    };
-    tokio::time::sleep(delay).await;
-    verified.map_err(|()| ask_for_login())?;
-    let principal = format!("User:{user}");
-    if from.user.lock().replace(user.to_owned()).as_deref() != Some(user) {
-        access.record_login(&client(&principal), "HTTP", true);
-        from.origin.user.get_or_init(|| principal.as_str().into());
+    let header = headers.get(header::AUTHORIZATION).ok_or_else(ask_for_login)?;
+    let login = Login { broker, from, listener: "HTTP" };
+    match login.with_password(header).await {
+        Ok(principal) => Ok(Permissions::new(broker, || from.client(principal))),
+        Err(Rejection::Wrong) => Err(ask_for_login()),
+        Err(Rejection::Throttled) => {
+            Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response())
+        }
     }
-    Ok(Permissions::new(broker, || client(&principal)))
 }
 
 /// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback

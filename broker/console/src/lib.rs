@@ -1,11 +1,10 @@
-//! The HTTP port: metrics, health checks, and the web console.
+//! The HTTP port: metrics, health checks, and the web console. The schema registry's port is here too (`registry_port`).
 //!
 //! The port is bound before the log directories are opened, so that a supervisor can follow a long recovery. The broker does not depend on
 //! it: the console holds locks briefly, serves a limited number of connections, and makes changes only as a Kafka client (`sessions`).
 //! It listens on the loopback address by default, because it requires no login unless access control lists are enabled (`guard`).
 
 mod allowance;
-mod avro;
 mod changes;
 mod condition;
 mod consumers;
@@ -20,6 +19,7 @@ mod health;
 mod history;
 mod lag;
 mod lag_history;
+mod login;
 mod metrics;
 mod observe;
 mod observer;
@@ -27,17 +27,22 @@ mod pages;
 mod partition_metrics;
 mod port;
 mod query;
+mod registry_port;
 mod report;
 mod routes;
 mod sampler;
+mod schema_cache;
 mod search;
 mod sessions;
+mod site;
 mod snapshot;
 mod startup;
 mod state;
 mod submissions;
+mod text;
 mod transactions;
 
 pub use graphite::Graphite;
 pub use port::{Bound, bind};
+pub use registry_port::RegistryPort;
 pub use state::Console;

@@ -1,43 +1,22 @@
 //! Binds and serves the HTTP port.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
 use config::{HostPort, HttpListener};
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
-use platform::{restart_after_panics, watch};
-use server::access::auth::PrincipalCell;
+use platform::watch;
 use server::net::port::Port;
 use server::net::tls::ServerTls;
-use server::scheduling::{FairScheduler, Origin, Tenant};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
-use tracing::{debug, warn};
+use tracing::warn;
 
-use super::guard::Visitor;
+use super::site::{Limits, Site};
 use super::state::Console;
 
-/// Limits the file descriptors of the port. At the limit, a new connection replaces an old one, so that no newcomer waits in the backlog.
-const CONNECTIONS_MAX: usize = 128;
-
-/// The number of connections without a login that are never closed for one with a login. Health checks and newcomers need them.
-const STRANGERS_ASSURED: usize = CONNECTIONS_MAX / 4;
-
-/// The maximum size of the head of a request, and of the chunks of a stream that are prepared ahead of its client.
-const BUFFER_BYTES: usize = 192 << 10;
-
-/// The time within which a client must send the head of its request.
-const HEAD_WAIT: Duration = Duration::from_secs(10);
-
-/// The time after which the kernel closes a connection whose client does not read.
-#[cfg(target_os = "linux")]
-const UNREAD_WAIT: Duration = Duration::from_secs(30);
+const LIMITS: Limits =
+    Limits { connections: 128, buffer_bytes: 192 << 10, head_wait: Duration::from_secs(10) };
 
 /// A port that is bound but not served yet.
 #[derive(Debug)]
@@ -78,10 +57,9 @@ impl Bound {
 
     /// Serves until the broker has stopped. Open connections are then closed.
     pub fn serve(self, console: Console) {
-        spawn_until_stopped(console.stopping.clone(), async move {
-            let accept = || accept(&self, console.clone());
-            restart_after_panics("the HTTP port", accept).await;
-        });
+        let (broker, stopping) = (Arc::clone(&console.broker), console.stopping.clone());
+        let router = (self.routes)(console);
+        Site { router, limits: LIMITS, broker, stopping }.serve(self.port, self.tls);
     }
 }
 
@@ -98,74 +76,4 @@ pub(crate) fn spawn_until_stopped(
             () = stopped => {}
         }
     })
-}
-
-async fn accept(Bound { port, tls, routes }: &Bound, console: Console) {
-    let mut open = Vec::new();
-    let stopped = console.stopping.clone();
-    let router = routes(console.clone());
-    loop {
-        let (stream, from) = port.accept().await;
-        // If this fails, a client that does not read keeps its connection.
-        #[cfg(target_os = "linux")]
-        let _ = socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
-        let visitor = Visitor::new(from);
-        let service =
-            TowerToHyperService::new(router.clone().layer(Extension(Arc::clone(&visitor))));
-        let turns = console.broker().map(|it| (Arc::clone(it.scheduler()), visitor.origin()));
-        make_room(&mut open);
-        let task = match tls {
-            None => spawn_until_stopped(stopped.clone(), serve(stream, service, turns)),
-            Some(tls) => {
-                let stream = tls.secure(stream, PrincipalCell::default());
-                spawn_until_stopped(stopped.clone(), serve(stream, service, turns))
-            }
-        };
-        open.push((visitor, task));
-        // Yield, because an aborted task closes its socket only when the runtime next schedules it.
-        platform::wakes::yield_now().await;
-    }
-}
-
-/// At the limit, closes the oldest connection of the tenant with the most connections. Those that have not logged in go first.
-/// `open` is ordered by age.
-fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>) {
-    open.retain(|(_, task)| !task.is_finished());
-    if open.len() < CONNECTIONS_MAX {
-        return;
-    }
-    let strangers = open.iter().filter(|(visitor, _)| !visitor.is_admitted()).count();
-    let closes_admitted = strangers <= STRANGERS_ASSURED;
-    let candidate =
-        |visitor: &Visitor| (visitor.is_admitted() == closes_admitted).then(|| visitor.tenant());
-    let tenants = Vec::from_iter(open.iter().map(|(visitor, _)| candidate(visitor)));
-    let mut counts = BTreeMap::<&Tenant, usize>::new();
-    tenants.iter().flatten().for_each(|tenant| *counts.entry(tenant).or_default() += 1);
-    let most = counts.values().max();
-    let has_most = |tenant: &Tenant| counts.get(tenant) == most;
-    if let Some(oldest) = tenants.iter().position(|tenant| tenant.as_ref().is_some_and(has_most)) {
-        open.remove(oldest).1.abort();
-    }
-}
-
-/// Serves a connection. Once the broker has started, it takes `turns` with the connections of Kafka's clients.
-async fn serve(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    service: TowerToHyperService<axum::Router>,
-    turns: Option<(Arc<FairScheduler>, Origin)>,
-) {
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_WAIT)
-        .max_buf_size(BUFFER_BYTES)
-        // Otherwise hyper may copy a response, and so release its charge before it is sent.
-        .writev(true)
-        .serve_connection(TokioIo::new(stream), service);
-    let served = match turns {
-        Some((scheduler, origin)) => scheduler.serve(origin, connection).await,
-        None => connection.await,
-    };
-    if let Err(error) = served {
-        debug!(%error, "an HTTP connection failed");
-    }
 }

@@ -18,8 +18,11 @@ use parking_lot::Mutex;
 use protocol::extension::Extension;
 use protocol::ids::{NodeId, Offset, TimestampMs, TopicName, TopicPartition};
 use protocol::messages::MetadataRequest;
+use schemas::{Registry, RegistryError};
 use server::Broker;
 use tokio::time::{Instant, timeout, timeout_at};
+
+use super::schema_cache::SchemaCache;
 
 /// The time limit for all requests of a page.
 const PAGE_TIME: Duration = Duration::from_secs(3);
@@ -45,6 +48,7 @@ pub(crate) struct ClusterQuery {
     pub(crate) reachable: BTreeSet<NodeId>,
     /// The date at which the inquiry began.
     pub(crate) now: TimestampMs,
+    pub(crate) schemas: SchemaCache,
     image: Arc<Image>,
     deadline: Instant,
     notes: Mutex<Vec<String>>,
@@ -59,6 +63,7 @@ impl ClusterQuery {
             admin: Admin::new(cluster.clone()),
             reachable: BTreeSet::new(),
             now: broker.date(),
+            schemas: SchemaCache::new(Registry::of_cluster(cluster.clone())),
             image: broker.image(),
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
@@ -90,6 +95,11 @@ impl ClusterQuery {
         self.admin.cluster()
     }
 
+    /// Returns the schema registry, as the user sees it.
+    pub(crate) fn registry(&self) -> Registry {
+        Registry::of_cluster(self.cluster().clone())
+    }
+
     /// Returns the time at which a step that begins now must end.
     pub(crate) fn step_deadline(&self) -> Instant {
         self.deadline.min(Instant::now() + STEP_TIME)
@@ -108,6 +118,15 @@ impl ClusterQuery {
             Ok(answer) => answer,
             Err(_) => Err(timed_out(STEP_TIME)),
         }
+    }
+
+    /// Like [`Self::call`], for requests to the schema registry.
+    pub(crate) fn ask_registry<T>(
+        &self,
+        step: impl Future<Output = Result<T, RegistryError>>,
+    ) -> impl Future<Output = Result<T, RegistryError>> {
+        let answer = timeout_at(self.step_deadline(), Box::pin(step));
+        async { answer.await.unwrap_or_else(|_| Err(RegistryError::Cluster(timed_out(STEP_TIME)))) }
     }
 
     /// Like [`Self::call`], but notes a failure.

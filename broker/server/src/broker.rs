@@ -28,6 +28,7 @@ use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
 use crate::scheduling::{Accounts, FairScheduler, StoredState};
+use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
 /// A running broker, as shared by all its tasks.
@@ -55,6 +56,7 @@ pub struct Broker {
     pub(crate) replication: Replication,
     pub(crate) shares: Shares,
     pub(crate) links: Links,
+    pub(crate) schemas: Schemas,
     pub(crate) records: RecordResources,
 }
 

@@ -17,6 +17,7 @@ mod queues;
 mod replication;
 pub mod restore;
 pub mod scheduling;
+pub mod schemas;
 pub mod telemetry;
 
 pub use self::api::cost::of_frame as request_cost;

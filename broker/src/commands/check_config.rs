@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, counted};
 use config::catalogue::{self, Owner};
-use config::{ConfigError, Entry, Problem, Report, Severity, Sources};
+use config::{ConfigError, Entry, Problem, RegistryContainer, Report, Severity, Sources};
 use server::lifecycle::load_checked;
 
 use super::config::labels::class;
@@ -86,8 +86,12 @@ impl CheckConfig {
 
     fn report(&self) -> Report {
         let overrides = self.overrides.clone();
-        match Sources::of_process(self.file.as_deref(), overrides, self.lenient) {
-            Ok(sources) => {
+        let sources = Sources::of_process(self.file.as_deref(), overrides, self.lenient);
+        let with_registry = |it: Sources| Ok((RegistryContainer::of(&it).transpose()?, it));
+        match sources.and_then(with_registry) {
+            // A container that replaces a schema registry has none of the broker's keys.
+            Ok((Some(_), _)) => Report::default(),
+            Ok((None, sources)) => {
                 let mut loaded = load_checked(&sources);
                 if loaded.report.is_startable() {
                     let warnings = config_warnings::of(loaded.config());

@@ -4,9 +4,18 @@
 //! its data in the user's data directory (or in a temporary directory with `--ephemeral`), and prints example commands.
 
 use std::io;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
+use cli::terminal::note;
+
 use super::logging::LogFormat;
+
+/// The start of the setting for the schema registry's port.
+pub(super) const REGISTRY_LISTENER: &str = "schema.registry.listener=";
+
+/// The address at which clients expect a schema registry.
+pub(super) const REGISTRY_ADDRESS: &str = "127.0.0.1:8081";
 
 /// The arguments of `sapwood dev`.
 #[derive(Clone, Debug, clap::Args)]
@@ -30,7 +39,7 @@ pub struct DevOptions {
     /// Run a sample pipeline: five hosts ship JSON logs to the topic "demo-logs", and two groups read them
     #[arg(long)]
     pub demo: bool,
-    /// Set a configuration key, as in server.properties
+    /// Set a configuration key, as in server.properties; schema.registry.listener=HOST:PORT moves the schema registry from port 8081
     #[arg(long = "override", value_name = "KEY=VALUE")]
     pub overrides: Vec<String>,
     /// The format of the log
@@ -49,9 +58,24 @@ impl DevOptions {
             format!("auto.create.topics.enable={}", !self.no_auto_create),
             // There are no other members to wait for, so the first consumer starts at once.
             "group.initial.rebalance.delay.ms=0".to_owned(),
+            "schema.registry.enable=true".to_owned(),
+            format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}"),
         ];
         settings.extend(self.overrides.iter().cloned());
         settings
+    }
+
+    /// Turns off the registry's port if another program has its default address. The broker works without it.
+    pub(super) fn avoiding_busy_registry_port(mut self) -> Self {
+        let is_chosen = self.overrides.iter().any(|it| it.starts_with(REGISTRY_LISTENER));
+        if !is_chosen && let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {
+            note(format!(
+                "warning: cannot serve the schema registry on {REGISTRY_ADDRESS}: {error}. \
+                 Choose another address with --override {REGISTRY_LISTENER}HOST:PORT"
+            ));
+            self.overrides.push(REGISTRY_LISTENER.to_owned());
+        }
+        self
     }
 }
 

@@ -17,6 +17,8 @@ pub(super) struct Banner<'a> {
     /// The address of the first broker.
     pub(super) address: String,
     pub(super) console: Option<SocketAddr>,
+    /// The address of the schema registry.
+    pub(super) registry: Option<SocketAddr>,
     pub(super) dir: &'a Path,
     /// The address and the process id of each broker of a cluster; empty for a single broker.
     pub(super) members: Vec<(String, u32)>,
@@ -45,6 +47,9 @@ impl Banner<'_> {
             if self.options.demo {
                 writeln!(f, "logs     http://{console}/topics/{LOGS}/records")?;
             }
+        }
+        if let Some(registry) = self.registry {
+            writeln!(f, "schemas  http://{registry}")?;
         }
         for (id, (address, pid)) in (1..).zip(&self.members) {
             writeln!(f, "broker {id} {address}  process {pid}")?;

@@ -64,6 +64,7 @@ async fn serve(
         options,
         address: members[0].address().to_string(),
         console: members[0].console(),
+        registry: members[0].registry(),
         dir,
         members: members.iter().map(|it| (it.address().to_string(), it.pid())).collect(),
     };

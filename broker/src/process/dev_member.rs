@@ -11,8 +11,11 @@ use client::address::Address;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::Instant;
 
-use super::dev::DevOptions;
+use super::dev::{DevOptions, REGISTRY_ADDRESS, REGISTRY_LISTENER};
 use super::logging::{VARIABLE, usual_levels};
+
+/// The start of the setting for the console's port.
+const HTTP_LISTENER: &str = "http.listener=";
 
 /// The offset from a broker's usual client port to its controller port.
 const TO_CONTROLLER_PORT: u16 = 1_000;
@@ -25,7 +28,7 @@ pub(super) struct Member {
     pub(super) id: u16,
     settings: Vec<String>,
     port: u16,
-    /// True if it has neither a console nor a log.
+    /// True if it has neither an HTTP port nor a log.
     is_hidden: bool,
     /// True if Ctrl-C must not reach it, because the demo needs it until the demo has stopped.
     is_shielded: bool,
@@ -52,9 +55,9 @@ impl Member {
         }
     }
 
-    /// Turns off its console and its log.
+    /// Turns off its HTTP ports and its log.
     pub(super) fn hidden(mut self) -> Self {
-        self.settings.push("http.listener=".to_owned());
+        self.settings.extend([HTTP_LISTENER, REGISTRY_LISTENER].map(str::to_owned));
         self.is_hidden = true;
         self
     }
@@ -65,7 +68,16 @@ impl Member {
 
     /// Returns the address of its console, if it has one.
     pub(super) fn console(&self) -> Option<SocketAddr> {
-        self.settings.iter().rev().find_map(|it| it.strip_prefix("http.listener="))?.parse().ok()
+        self.address_in(HTTP_LISTENER)
+    }
+
+    /// Returns the address of its schema registry, if it has one.
+    pub(super) fn registry(&self) -> Option<SocketAddr> {
+        self.address_in(REGISTRY_LISTENER)
+    }
+
+    fn address_in(&self, start: &str) -> Option<SocketAddr> {
+        self.settings.iter().rev().find_map(|it| it.strip_prefix(start))?.parse().ok()
     }
 
     pub(super) fn pid(&self) -> u32 {
@@ -148,15 +160,19 @@ fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec
         format!("http.listener=127.0.0.1:{}", 9_644 + id - 1),
         format!("auto.create.topics.enable={}", !options.no_auto_create),
         "group.initial.rebalance.delay.ms=0".to_owned(),
+        "schema.registry.enable=true".to_owned(),
     ];
-    let own = |setting: &String| own_console(setting, id).unwrap_or_else(|| setting.clone());
+    // The following ports are the defaults of Confluent's REST proxy and of Kafka Connect, so the other brokers leave them free.
+    settings.extend((id == 1).then(|| format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}")));
+    let own = |setting: &String| own_port(setting, id).unwrap_or_else(|| setting.clone());
     settings.extend(options.overrides.iter().map(own));
     settings
 }
 
-/// Gives a broker its own port if this setting names a fixed one for the console. The first broker keeps that port.
-fn own_console(setting: &str, id: u16) -> Option<String> {
-    let (host, port) = setting.strip_prefix("http.listener=")?.rsplit_once(':')?;
+/// Gives a broker its own port if this setting names a fixed one for the console or the registry. The first broker keeps that port.
+fn own_port(setting: &str, id: u16) -> Option<String> {
+    let is_for_port = setting.starts_with(HTTP_LISTENER) || setting.starts_with(REGISTRY_LISTENER);
+    let (start, port) = setting.rsplit_once(':').filter(|_| is_for_port)?;
     let port = port.parse::<u16>().ok().filter(|port| *port != 0)?;
-    Some(format!("http.listener={host}:{}", u32::from(port) + u32::from(id) - 1))
+    Some(format!("{start}:{}", u32::from(port) + u32::from(id) - 1))
 }

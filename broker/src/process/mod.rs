@@ -1,5 +1,5 @@
-//! The process of a broker: it joins the server, the console and the ZooKeeper service, and handles
-//! logging and signals.
+//! The process of a broker: it joins the server, the console, the schema registry and the ZooKeeper service, and
+//! handles logging and signals.
 
 mod allocator;
 mod demo;
@@ -9,6 +9,8 @@ mod dev_cluster;
 mod dev_member;
 mod logging;
 mod monitoring;
+mod registry_port;
+mod registry_proxy;
 mod running;
 mod signals;
 pub mod start;

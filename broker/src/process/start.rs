@@ -12,7 +12,7 @@ use std::process::ExitCode;
 
 use cli::Failure;
 use cli::terminal::note;
-use config::{ConfigError, Settings, Severity, Sources, load};
+use config::{ConfigError, RegistryContainer, Settings, Severity, Sources, load};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use server::lifecycle::StartError;
 use server::lifecycle::load_checked;
@@ -23,6 +23,7 @@ use super::dev::{DevOptions, EphemeralDir};
 use super::dev_banner::Banner;
 use super::dev_cluster;
 use super::logging::{self, LogFormat};
+use super::registry_proxy;
 use super::running::Running;
 use super::signals::StopSignals;
 use super::supervisor;
@@ -96,6 +97,7 @@ mod exit {
 /// Runs `sapwood dev`.
 pub fn dev(options: &DevOptions) -> ExitCode {
     logging::begin(options.log_format, "warn");
+    let options = &options.clone().avoiding_busy_registry_port();
     let ephemeral = match options.ephemeral.then(EphemeralDir::create).transpose() {
         Ok(dir) => dir,
         Err(error) => {
@@ -122,8 +124,9 @@ pub fn dev(options: &DevOptions) -> ExitCode {
             serve(&sources, dev_cluster::prepare_demo(options, &dir), |running| {
                 let address = running.first_address();
                 let demo = address.parse().ok().filter(|_| options.demo);
-                let console = running.http_address();
-                print!("{}", Banner { options, address, console, dir: &dir, members: Vec::new() });
+                let (console, registry) = (running.http_address(), running.registry_address());
+                let members = Vec::new();
+                print!("{}", Banner { options, address, console, registry, dir: &dir, members });
                 demo.map(|address| Demo::begin(vec![address]))
             })
         }
@@ -136,8 +139,12 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
     logging::begin(arguments.log_format, "info");
     let sources =
         Sources::of_process(arguments.config.as_deref(), arguments.settings(), arguments.lenient);
-    match sources {
-        Ok(sources) => serve(&sources, async { Ok(()) }, |running| {
+    let sources = match sources {
+        Ok(sources) => sources,
+        Err(error) => return fail(exit::CONFIGURATION, &error.to_string()),
+    };
+    match RegistryContainer::of(&sources) {
+        None => serve(&sources, async { Ok(()) }, |running| {
             let addresses = running.addresses();
             note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
             if sources.is_in_image() {
@@ -145,7 +152,11 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
             }
             None
         }),
-        Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
+        Some(Ok(container)) => {
+            raise_file_limit();
+            run_to_end(registry_proxy::run(container))
+        }
+        Some(Err(error)) => fail(exit::CONFIGURATION, &error.to_string()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Shell completion for names that must be fetched from the cluster: topics, groups and transactional ids.
+//! Shell completion for names that must be fetched from the cluster: topics, groups, transactional ids and subjects.
 //!
 //! The shell runs this program with the incomplete command line. The user is waiting, so brokers get little time to
 //! respond, and an error yields no completions: an error message would garble the line being typed.
@@ -12,6 +12,7 @@ use client::admin::{Admin, TransactionFilter};
 use client::cluster::TopicSelection;
 use client::error::Error;
 use client::untrusted::is_plain_word;
+use schemas::Registry;
 
 use crate::brokers::BrokerArgs;
 
@@ -31,6 +32,15 @@ pub fn groups() -> ArgValueCompleter {
 /// Completes a transactional id.
 pub fn transactions() -> ArgValueCompleter {
     ArgValueCompleter::new(|typed: &OsStr| candidates(typed, transactional_ids))
+}
+
+/// Completes a subject of the schema registry.
+pub fn subjects() -> ArgValueCompleter {
+    ArgValueCompleter::new(|typed: &OsStr| candidates(typed, subject_names))
+}
+
+async fn subject_names(admin: Admin) -> Result<Vec<String>, Error> {
+    Ok(Registry::of_cluster(admin.cluster().clone()).subjects().await.unwrap_or_default())
 }
 
 async fn topic_names(admin: Admin) -> Result<Vec<String>, Error> {

@@ -31,7 +31,15 @@ impl ConfirmArgs {
         if self.yes {
             return Ok(());
         }
-        let what = &format!("{what} (cluster at {})", brokers.bootstrap()?);
+        self.ask_about(&format!("cluster at {}", brokers.bootstrap()?), what)
+    }
+
+    /// Like [`ConfirmArgs::ask`], for a `place` that need not be a cluster.
+    pub(super) fn ask_about(self, place: &str, what: &str) -> Result<(), Failure> {
+        if self.yes {
+            return Ok(());
+        }
+        let what = &format!("{what} ({place})");
         let unchanged = Failure::usage("nothing was changed");
         if !io::stdin().is_terminal() {
             return Err(unchanged

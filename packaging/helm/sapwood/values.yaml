@@ -133,6 +133,11 @@ security:
     # An issuer of cert-manager, such as {name: ours, kind: Issuer}. The chart then creates a Certificate.
     issuerRef: {}
 
+# The built-in schema registry, on port 8081 of the Service. With security.enabled, it uses HTTPS and the cluster's users.
+# networkPolicy.clientsFrom applies to it.
+schemaRegistry:
+  enabled: false
+
 # A NetworkPolicy for the brokers. It reserves the ports between the nodes for the pods of this release.
 networkPolicy:
   enabled: true

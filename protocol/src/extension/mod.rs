@@ -10,6 +10,7 @@ mod clients;
 mod codec;
 mod pipelines;
 mod queue;
+mod registry;
 mod store;
 mod tail;
 mod trash;
@@ -32,6 +33,10 @@ pub use self::pipelines::{
     ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
 };
 pub use self::queue::{DescribeQueues, Queue};
+pub use self::registry::{
+    AppendSchemaLog, CallRegistry, REGISTRY_GROUP, ReadSchemaLog, RegistryReply, SchemaCursor,
+    SchemaLogPart,
+};
 pub use self::store::{DescribeStore, DescribeUploads, PartitionUploads, ProbeStore, StoreState};
 pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
@@ -72,6 +77,9 @@ macro_rules! with_extensions {
             DescribeStore = 10_123 => Option<StoreState>;
             ProbeStore = 10_124 => Vec<String>;
             TakeBackup = 10_125 => Bytes;
+            CallRegistry = 10_126 => RegistryReply;
+            ReadSchemaLog = 10_127 => SchemaLogPart;
+            AppendSchemaLog = 10_128 => bool;
         }
     };
 }

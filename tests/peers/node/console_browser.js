@@ -14,7 +14,7 @@ const [address, topic, group, dir] = process.argv.slice(2);
 const PAGES = {
   overview: "/", topics: "/topics?sort=size&internal=1", topic: `/topics/${encodeURIComponent(topic)}`, groups: "/groups",
   group: `/groups/${encodeURIComponent(group)}`, brokers: "/brokers", transactions: "/transactions",
-  broker: "/brokers/1", events: "/events", missing: "/topics/never",
+  schemas: "/schemas", broker: "/brokers/1", events: "/events", missing: "/topics/never",
   clients: "/clients", deleted: "/deleted-topics", columns: "/topics/events/records?where=log.level%3Derror",
 };
 

@@ -55,6 +55,7 @@ const LINK_USER: &[Field] = &[
 /// The first variant of `CoordinateSwitch`. Each of its topics is an id and a time.
 const REPORT: &[Field] =
     &[field("variant", BYTE), field("topics", array(Kind::Fixed(24))), field("drains", BYTE)];
+const AFTER: Field = field("after", inline(&[TOPIC_ID, START, field("epoch", INT32)]));
 
 const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::ListClients, &[]),
@@ -94,6 +95,12 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
             field("round", INT64),
         ],
     ),
+    (
+        ApiKey::CallRegistry,
+        &[field("method", STRING), field("target", STRING), field("body", Kind::Bytes)],
+    ),
+    (ApiKey::ReadSchemaLog, &[AFTER]),
+    (ApiKey::AppendSchemaLog, &[AFTER, field("batch", Kind::Bytes)]),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

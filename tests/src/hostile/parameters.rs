@@ -64,6 +64,7 @@ pub(super) fn value(route: &Route, name: &str, limit: usize) -> Option<String> {
         "headers" | "settings" => list(count, "%0A", |at| format!("k{at}=v")),
         "limit" => count.to_string(),
         "partition" | "partitions" | "replicas" | "leader" | "count" | "page" => "1".to_owned(),
+        "version" | "against" => "1".to_owned(),
         "format" => "text".to_owned(),
         "q" | "name" => "t".to_owned(),
         "topic" => "t0".to_owned(),

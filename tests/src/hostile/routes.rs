@@ -63,6 +63,7 @@ impl Route {
         let segments = self.path.split('/').map(|segment| match segment {
             "{topic}" | "{group}" => topic,
             "{id}" => "1",
+            "{subject}" => "t0-value",
             _ if segment.starts_with('{') => "0",
             _ => segment,
         });

@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::extension::CallRegistry;
 use protocol::fields::text;
 use protocol::ids::{Offset, TimestampMs};
 use protocol::messages::create_acls_request::AclCreation;
@@ -15,6 +16,7 @@ use protocol::messages::{
     CreateAclsRequest, CreateTopicsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
     OffsetCommitRequest, TopicName, TransactionalId,
 };
+use serde_json::json;
 use uuid::Uuid;
 
 use super::{EMPTY_TOPIC, USER};
@@ -48,11 +50,12 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// Enables ACLs, and adds the listener for users and the HTTP port.
+    /// Enables ACLs and the schema registry, and adds the listener for users and the HTTP port.
     pub fn configure(properties: &mut Properties) -> Self {
         let logins = acls::guard(properties).parse().expect("an address");
         let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         properties.set("http.listener", &http.to_string());
+        properties.set("schema.registry.enable", "true");
         Self { open: properties.address(), logins, http }
     }
 
@@ -89,6 +92,7 @@ impl Ports {
         self.fill_first_topic();
         self.await_coordinators();
         self.add_group();
+        self.add_subject();
         self.add_transactional_id();
         topics
     }
@@ -156,6 +160,20 @@ impl Ports {
             response.topics[0].partitions.iter().all(|it| it.error_code == 0).then_some(())
         };
         wait::until("a commit", LIMIT, committed).expect("the group commits");
+    }
+
+    /// Registers a long schema for the values of `t0`, so that its page is large.
+    fn add_subject(&self) {
+        let symbols: Vec<String> = (0..2000).map(|number| format!("S{number}")).collect();
+        let schema = json!({"type": "enum", "name": "Long", "symbols": symbols});
+        let register = CallRegistry {
+            method: "POST".into(),
+            target: "/subjects/t0-value/versions".into(),
+            body: json!({"schema": schema.to_string()}).to_string().into(),
+        };
+        let mut client = RawClient::connect(self.open);
+        let registered = || client.call(0, &register).content.filter(|reply| reply.status == 200);
+        wait::until("a subject", LIMIT, registered).expect("the schema is registered");
     }
 
     fn add_transactional_id(&self) {

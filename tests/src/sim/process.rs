@@ -142,6 +142,9 @@ impl Process {
             false => Vec::new(),
         };
         let node = node.join(clients_at).await?;
+        if node.broker().config().schemas.enable {
+            registry::install(node.broker());
+        }
         if self.role.is_broker() {
             let clients = StreamListener::new(&node, "PLAINTEXT");
             network.plug(Address::new(self.host.clone(), PORT), clients);

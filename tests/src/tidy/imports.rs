@@ -29,6 +29,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "backups",
             "replication",
             "link queues",
+            "schemas",
             "api",
             "net",
             "lifecycle",

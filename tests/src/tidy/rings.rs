@@ -41,8 +41,10 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("std::process", "processes belong to ring 3"),
 ];
 
-/// The files that implement the injected disk, each with the otherwise forbidden names that it may use.
+/// The files that implement the injected disk, or have a module with a crate's name, each with the forbidden names that it may use.
 const EXCEPTIONS: &[(&str, &[&str])] = &[
+    ("protocol/src/guard", &["schemas"]),
+    ("protocol/src/kraft", &["schemas"]),
     ("storage/src/disk", &["libc"]),
     ("storage/src/disk/os", &["std::fs", "memmap2", "rustix"]),
     ("storage/src/map", &["std::fs", "libc", "memmap2"]),

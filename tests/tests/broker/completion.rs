@@ -32,7 +32,7 @@ fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
 #[test]
 fn bash_completes_commands_and_flags() {
     let nouns = offered_by_bash(&[""]);
-    for noun in ["dev", "server", "topic", "group", "cluster", "completion", "man"] {
+    for noun in ["dev", "server", "topic", "group", "schema", "cluster", "completion", "man"] {
         assert!(nouns.contains(noun), "{noun} is missing from {nouns:?}");
     }
     assert_eq!(offered_by_bash(&["server", "check-c"]), ["check-config".to_owned()].into());
@@ -59,6 +59,21 @@ fn bash_completes_the_names_of_topics_and_groups() {
     assert_eq!(groups, ["readers".to_owned()].into());
     // An unreachable cluster gives no completions, and no error message.
     assert_eq!(of(&["topic", "-b", "127.0.0.1:1", "describe"]), BTreeSet::from([String::new()]));
+}
+
+#[test]
+fn bash_completes_subjects() {
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("schema.registry.enable", "true");
+    })
+    .expect("a broker");
+    let at = broker.address().to_string();
+    let file = broker.properties().dir().join("line.avsc");
+    fs::write(&file, r#""string""#).expect("a file");
+    let file = file.to_str().expect("UTF-8");
+    assert_eq!(sapwood(&["schema", "register", "logs-value", file, "-b", &at]).code, Some(0));
+    let subjects = offered_by_bash(&["schema", "get", "-b", &at, "lo"]);
+    assert_eq!(subjects, ["logs-value".to_owned()].into());
 }
 
 #[test]

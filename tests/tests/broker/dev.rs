@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::Duration;
 
@@ -75,7 +75,7 @@ fn the_demo_does_not_write_to_a_topic_of_the_user() {
     let dev = laptop.start("dev");
     laptop.run("sapwood topic create demo-logs -p 5; echo mine | sapwood topic produce demo-logs");
     dev.stop();
-    let demo = "timeout 100 sapwood dev --demo --port 0 --override http.listener=";
+    let demo = "timeout 100 sapwood dev --demo --port 0 --override http.listener= --override schema.registry.listener=";
     let output = laptop.shell(&format!("{demo} || echo code $?"));
     assert!(output.contains("is not the demo's") && output.ends_with("code 1\n"), "{output}");
     let _dev = laptop.start("dev");
@@ -89,7 +89,10 @@ fn the_consoles_of_a_cluster_count_up_from_the_given_port() {
     let [broker, console]: [SocketAddr; 2] =
         laptops.each_ref().map(|it| it.address().parse().expect("an address"));
     // The `#` hides the flags that the laptop adds.
-    let words = format!("dev -n 3 --port {} --override http.listener={console} #", broker.port());
+    let words = format!(
+        "dev -n 3 --port {} --override http.listener={console} --override schema.registry.listener= #",
+        broker.port()
+    );
     let dev = laptops[0].start(&words);
     assert_eq!(dev.fact("console"), format!("http://{console}/"));
     for port in console.port()..console.port() + 3 {
@@ -97,6 +100,39 @@ fn the_consoles_of_a_cluster_count_up_from_the_given_port() {
         assert_eq!(page.status, 200);
     }
     assert!(laptops[0].shell("sapwood dev --help").contains("controllers"));
+}
+
+#[test]
+fn the_registry_speaks_confluents_http_and_refuses_other_sites() {
+    let laptop = Laptop::with_free_ports();
+    let dev = laptop.start("dev");
+    let address = dev.fact("schemas").trim_start_matches("http://").parse().expect("an address");
+    let send = |method, headers| http::request_with(address, method, "/subjects", headers);
+    let status = |method, headers| send(method, headers).expect("a response").status;
+
+    let subjects = send("GET", "").expect("a response");
+    assert_eq!(subjects.body, "[]");
+    assert_eq!(subjects.header("content-type"), Some("application/vnd.schemaregistry.v1+json"));
+    assert_eq!(status("HEAD", ""), 200);
+    assert_eq!(status("GET", "accept: text/html\r\n"), 406);
+    assert_eq!(status("POST", "content-type: text/plain\r\n"), 415);
+    assert_eq!(status("GET", "host: rebound.example.com\r\n"), 421);
+    assert_eq!(status("DELETE", "origin: http://example.com\r\n"), 403);
+
+    let configure = |body: &str| http::put(address, "/config", body).expect("a response");
+    assert_eq!(configure(r#"{"compatibility":"FULL"}"#).status, 200);
+    assert!(configure(&" ".repeat(2 << 20)).body.contains("42209"));
+}
+
+#[test]
+fn a_busy_port_of_the_registry_causes_only_a_warning() {
+    // If this fails, another program has the port.
+    let _busy = TcpListener::bind("127.0.0.1:8081");
+    let laptop = Laptop::with_free_ports();
+    // The `#` hides the flags that the laptop adds.
+    let banner = laptop.start("dev --port 0 --override http.listener= #").banner();
+    assert!(banner.contains("cannot serve the schema registry on 127.0.0.1:8081"), "{banner}");
+    assert!(!banner.contains("schemas  "), "{banner}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use protocol::messages::{
 };
 use sapwood_tests::authority::Authority;
 use sapwood_tests::fixtures::listeners::list;
-use sapwood_tests::process::{Child, CmdOutput, free_port, sapwood_command, wait};
+use sapwood_tests::process::{Child, CmdOutput, free_port, http, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
 use tempfile::TempDir;
 
@@ -544,4 +544,80 @@ fn the_port_of_a_jmx_exporter_with_a_login_stays_closed() {
     let file = "httpServer:\n  authentication:\n    basic: {username: a, password: b}";
     let (starts, report) = with_exporter(free_port(), file).check();
     assert!(starts && report.contains("is not served"), "{report}");
+}
+
+/// Returns a broker that requires a login, and whose registry listens on `registry`.
+fn secured_broker(clients: SocketAddr, registry: SocketAddr) -> Container {
+    let login = "org.apache.kafka.common.security.plain.PlainLoginModule required \
+                 username=\"ada\" password=\"secret\" user_ada=\"secret\";";
+    let keys = format!(
+        "LISTENERS=CLIENT://{clients}
+         LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT
+         INTER_BROKER_LISTENER_NAME=CLIENT
+         SASL_ENABLED_MECHANISMS=PLAIN
+         SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
+         LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG={login}"
+    );
+    Container::new("KAFKA_", &keys)
+        .with("SAPWOOD_", &format!("SCHEMA_REGISTRY_LISTENER={registry}"))
+}
+
+#[test]
+fn the_registrys_port_requires_a_login_if_the_listeners_do() {
+    let registry = local(free_port());
+    let container = secured_broker(local(free_port()), registry);
+    let _broker = ready(container.spawn());
+    let get = |headers| http::request_with(registry, "GET", "/subjects", headers).expect("a reply");
+    let anonymous = get("");
+    assert!(anonymous.status == 401 && anonymous.body.contains("40101"), "{anonymous:?}");
+    // These are `ada:wrong` and `ada:secret`.
+    assert_eq!(get("authorization: Basic YWRhOndyb25n\r\n").status, 401);
+    assert_eq!(get("authorization: Basic YWRhOnNlY3JldA==\r\n").body, "[]");
+}
+
+#[test]
+fn a_registrys_container_waits_for_its_broker_and_forwards_with_its_login() {
+    let [clients, registry] = [(); 2].map(|()| local(free_port()));
+    let variables = format!(
+        "KAFKASTORE_BOOTSTRAP_SERVERS=SASL_PLAINTEXT://{clients}
+         KAFKASTORE_SASL_MECHANISM=PLAIN
+         KAFKASTORE_SASL_JAAS_CONFIG=PlainLoginModule required username=\"ada\" password=\"secret\";
+         SCHEMA_COMPATIBILITY_LEVEL=full
+         LISTENERS=http://{registry}"
+    );
+    let container = Container::new("SCHEMA_REGISTRY_", &variables);
+    let proxy = container.spawn();
+    let await_status = |status| {
+        let config = || http::get(registry, "/config").ok().filter(|it| it.status == status);
+        wait::until("the registry", LIMIT, config).unwrap_or_else(|_| panic!("{}", proxy.output()))
+    };
+    await_status(503);
+
+    let broker = secured_broker(clients, local(free_port()));
+    let _broker = ready(broker.spawn());
+    assert!(await_status(200).body.contains("FULL"));
+    assert!(!container.path("/var/lib/sapwood").exists(), "the container runs a broker");
+
+    let curl = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/image/curl");
+    let check = |flags: &str, path: &str| {
+        let url = format!("http://{registry}{path}");
+        CmdOutput::by(Command::new(curl).args([flags, &url])).expect("it runs")
+    };
+    assert_eq!(check("-sf", "/subjects").out, "[]");
+    assert_eq!(check("-fI", "/subjects").code, Some(0));
+    assert_eq!(check("-f", "/schemas/ids/7").code, Some(22));
+}
+
+#[test]
+fn a_registrys_container_refuses_what_it_cannot_honor() {
+    for (variable, remedy) in [
+        ("KAFKASTORE_TOPIC=other", "sapwood schema import"),
+        ("AUTHENTICATION_METHOD=BASIC", "schema.registry.listener"),
+        ("LISTENERS=https://0.0.0.0:8081", "schema.registry.listener"),
+        ("RESOURCE_EXTENSION_CLASS=com.example.Guard", "Java classes"),
+        ("SCHEMA_COMPATIBILITY_LEVEL=sideways", "FULL_TRANSITIVE"),
+    ] {
+        let variables = format!("KAFKA_BROKERS=PLAINTEXT://kafka:9092\n{variable}");
+        Container::new("SCHEMA_REGISTRY_", &variables).assert_refused(remedy);
+    }
 }

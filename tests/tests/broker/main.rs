@@ -37,6 +37,7 @@ mod moving_groups;
 mod pipelines;
 mod queues;
 mod retention;
+mod schemas;
 mod scrubber;
 mod security;
 mod server_config;

@@ -23,7 +23,7 @@ const AMERICA: &str = "logs.production.kubernetes.ingress-nginx.frontend.america
 /// A name that tries to conceal text, to imitate paint, and to take more columns than it seems to.
 const HOSTILE: &str = "\x1b[8m\x1b_0\x1b\\\x1b[35m日本語のとても長いグループの名前日本語のとても長いグループの名前\u{202e}-and-a-long-tail";
 
-/// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE` and `LOG` stand for those of the [`Desk`].
+/// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE`, `SCHEMA` and `LOG` stand for those of the [`Desk`].
 const COMMANDS: &[&str] = &[
     "acl create --allow NAME --operation read --topic TOPIC",
     "acl list",
@@ -60,6 +60,11 @@ const COMMANDS: &[&str] = &[
     "profile show",
     "quota list",
     "quota list --usage",
+    "schema check",
+    "schema check TOPIC SCHEMA",
+    "schema config TOPIC",
+    "schema list --versions",
+    "schema register TOPIC SCHEMA",
     "server check-config --override log.retention.ms=259200000",
     "server config explain log.retention.ms",
     "server config list log",
@@ -121,11 +126,16 @@ impl Desk {
         self.home.path().join("file").display().to_string()
     }
 
+    fn schema(&self) -> String {
+        self.home.path().join("schema.avsc").display().to_string()
+    }
+
     fn command(&self, line: &str) -> Command {
         let mut command = sapwood_command().expect("the binary");
         let words = line.split(' ').map(|word| match word {
             "TOPIC" => EUROPE.to_owned(),
             "FILE" => self.file(),
+            "SCHEMA" => self.schema(),
             "LOG" => self.log.clone(),
             _ => word.replace("NAME", HOSTILE),
         });
@@ -229,6 +239,7 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
         properties.set("remote.store.url", &format!("file://{}", store.root().display()));
         properties.enable_scram_and_acls();
         properties.set("log.dir.usage.max.percent", "100");
+        properties.set("schema.registry.enable", "true");
     })
     .expect("a broker");
     let desk = Desk::furnished(&broker);
@@ -237,6 +248,8 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
     desk.run(&format!("user create {EUROPE} --password secret"));
     desk.run(&format!("profile create long -b {EUROPE}:1,{AMERICA}:2 -X client.id=NAME"));
     desk.run(&format!("link create old --source {} --skip-acls", source.address()));
+    std::fs::write(desk.schema(), r#""string""#).expect("a file");
+    desk.run("schema register TOPIC SCHEMA");
     let mut bank = RawProducer::connect(broker.address(), "bank", EUROPE);
     let producer = bank.init(600_000);
     assert_eq!(bank.write(producer, 0), protocol::ErrorCode::None);

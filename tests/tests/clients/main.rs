@@ -32,6 +32,7 @@ mod releases;
 mod responses;
 mod restores;
 mod rust;
+mod schemas;
 mod security;
 mod share_groups;
 mod sloppy;

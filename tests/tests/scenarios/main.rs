@@ -1,8 +1,9 @@
-//! The long simulations, which belong to the system tier: partial failures, links, tiers and backups (docs/internals/testing.md).
+//! The long simulations, which belong to the system tier: partial failures, links, tiers, backups and schemas (docs/internals/testing.md).
 
 mod backups;
 mod links;
 mod partial;
+mod registry;
 mod tiers;
 
 /// The broker's allocator.

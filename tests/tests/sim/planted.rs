@@ -77,6 +77,7 @@ fn test_of(by: By) -> &'static str {
         By::Tiers => "tiered_logs",
         By::TieredFeatures => "tiered_features",
         By::Backups => "consistent_backups",
+        By::Registry => "registered_schemas",
     }
 }
 
@@ -92,7 +93,8 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::Losses
         | By::Tiers
         | By::TieredFeatures
-        | By::Backups => ["--workspace", "scenarios"],
+        | By::Backups
+        | By::Registry => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

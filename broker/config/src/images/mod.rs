@@ -12,6 +12,7 @@ mod jaas_file;
 mod java_options;
 mod monitoring;
 pub(crate) mod refusals;
+pub(crate) mod registry;
 mod security_variables;
 
 use std::collections::BTreeMap;

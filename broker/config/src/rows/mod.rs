@@ -21,6 +21,7 @@ mod quotas;
 pub(crate) mod reasons;
 mod replication;
 mod sasl;
+mod schemas;
 mod security;
 mod share;
 mod telemetry;
@@ -45,6 +46,7 @@ pub use node::Node;
 pub use oauth::Oauth;
 pub use replication::Replication;
 pub use sasl::Sasl;
+pub use schemas::Schemas;
 pub use share::Queues;
 pub use telemetry::Telemetry;
 pub use tiers::Remote;
@@ -76,6 +78,7 @@ pub const SECTIONS: &[Section] = &[
     quotas::SECTION,
     Telemetry::SECTION,
     Links::SECTION,
+    Schemas::SECTION,
     Zookeeper::SECTION,
     Remote::SECTION,
 ];

@@ -1,4 +1,5 @@
 //! `/topics/{topic}/download`: all records that match a search, as JSON Lines in the format of `sapwood topic consume -J`.
+//! Filters see the decoded records, but the file has them as they were written.
 //!
 //! The file is sent page by page, so its size does not matter. If a record cannot be read, the connection breaks off, and the browser
 //! reports a failed download instead of keeping a file with a gap.
@@ -136,6 +137,7 @@ impl Download {
                 Arc::clone(&self.search),
                 Goal::Page,
                 self.cluster.clone(),
+                &self.inquiry.schemas,
                 &self.context.allowance,
                 vec![stretch.clone()],
             );

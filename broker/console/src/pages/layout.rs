@@ -43,9 +43,11 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         a.brand href="/" { img src="/icon.svg" alt="" width="24" height="24"; span { "Sapwood" } }
                         @if is_for_reader() {
                             (entry("/topics", "Topics"))
+                            (entry("/schemas", "Schemas"))
                         } @else {
                             (entry("/", "Overview"))
                             (entry("/topics", "Topics"))
+                            (entry("/schemas", "Schemas"))
                             (entry("/groups", "Groups"))
                             (entry("/clients", "Clients"))
                             (entry("/transactions", "Transactions"))
@@ -72,6 +74,7 @@ fn icon(path: &str) -> Markup {
         "/groups" => {
             "M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM3 20a6 6 0 0112 0M16 4.5a3.5 3.5 0 010 6M18 15a6 6 0 013 5"
         }
+        "/schemas" => "M9 4C5 4 8 12 4 12c4 0 1 8 5 8M15 4c4 0 1 8 5 8-4 0-1 8-5 8",
         "/clients" => "M4 5h16v11H4zM9 20h6M12 16v4",
         "/transactions" => "M4 8h16l-4-4M20 16H4l4 4",
         "/brokers" => "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",

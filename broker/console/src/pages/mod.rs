@@ -34,12 +34,15 @@ mod record_row;
 mod records;
 mod reset;
 mod runbooks;
+mod schema_text;
 mod search_bar;
 mod search_stream;
 mod send;
 mod settings;
 mod store;
 mod stretches;
+mod subject;
+mod subjects;
 mod tail;
 mod topic;
 mod topic_changes;
@@ -84,6 +87,8 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/events", get(events::page))
         .route("/groups", get(groups::page))
         .route("/groups/{group}", get(group::page))
+        .route("/schemas", get(subjects::page))
+        .route("/schemas/{subject}", get(subject::page))
         .route("/transactions", get(transactions::page))
         .merge(forms())
         .route_layer(middleware::from_fn_with_state(console.clone(), form::with_result))

@@ -1,6 +1,7 @@
 //! The console of a reader: a user who may read topics, but may not describe the cluster.
 //!
-//! A reader gets the records of those topics and nothing else. Pages are refused unless they are listed here, so a new page is safe.
+//! A reader gets the records of those topics, the subjects that the schema registry shows it, and nothing else. Pages are refused unless
+//! they are listed here, so a new page is safe.
 
 use axum::extract::Request;
 use axum::http::StatusCode;
@@ -17,7 +18,7 @@ use crate::guard::Reader;
 /// The path of the list of readable topics.
 pub(super) const HOME: &str = "/records";
 
-/// Lets a reader through only to the pages of records, and to the files that they load.
+/// Lets a reader through only to the pages of records and schemas, and to the files that they load.
 pub(crate) async fn confine(request: Request, next: Next) -> Response {
     if request.extensions().get::<Reader>().is_none() {
         return next.run(request).await;
@@ -28,6 +29,8 @@ pub(crate) async fn confine(request: Request, next: Next) -> Response {
             [""] | ["topics"] => Redirect::to(HOME).into_response(),
             ["topics", _] => Redirect::to(&format!("{path}/records")).into_response(),
             ["records" | "style.css" | "forms.css" | "records.css" | "records.js" | "icon.svg"]
+            | ["schemas"]
+            | ["schemas", _]
             | ["topics", _, "records" | "search" | "tail" | "download"]
             | ["topics", _, "records", _, _] => next.run(request).await,
             _ => {

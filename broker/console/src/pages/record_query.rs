@@ -1,14 +1,19 @@
 //! The query of a URL that selects records, and the format in which they are shown.
 
+use std::time::Duration;
+
 use client::Error;
 use client::consumer::Record;
 use client::filter::{self, Conditions, Filter, TimeRange};
 use protocol::ids::TimestampMs;
+use schemas::{Schema, Source};
+use tokio::time::Instant;
 
 use super::layout::in_path;
-use crate::avro::Schema;
-use crate::decode::{Decoder, Format};
-use crate::search::Search;
+use crate::allowance::Allowance;
+use crate::decode::{self, Decoder, Format};
+use crate::query::ClusterQuery;
+use crate::search::{PAGE_WORKERS, Parts, Search};
 use crate::submissions::Fields;
 
 /// The number of records on a page, unless the query has a `limit`.
@@ -24,6 +29,8 @@ pub(super) const NO_COLUMNS: &str = "-";
 pub(super) const SAMPLE: usize = 10;
 /// The maximum size of a sampled value. The search for each column reads the value again.
 const SAMPLED_BYTES_MAX: usize = 64 << 10;
+/// The time for which the sample is decoded.
+const SAMPLE_TIME: Duration = Duration::from_millis(200);
 
 /// The fields that choose the format.
 pub(super) const FORMAT_FIELDS: &[&str] = &["format", "schema"];
@@ -75,7 +82,9 @@ pub(super) fn search(fields: &Fields, now: TimestampMs) -> Result<Search, Error>
     if times.from.zip(times.to).is_some_and(|(from, to)| from >= to) {
         return Err(Error::Invalid("the time range must begin before its end".into()));
     }
+    let is_set = |name| !fields.text(name).is_empty();
     Ok(Search {
+        decodes: Parts { key: is_set("key"), value: is_set("value") || is_set("where") },
         filter: Filter {
             key: fields.text("key").into(),
             value: fields.text("value").into(),
@@ -91,13 +100,16 @@ fn conditions(fields: &Fields) -> Result<Conditions, Error> {
     fields.text("where").parse().map_err(Error::Invalid)
 }
 
-pub(super) fn decoder(fields: &Fields, chars_max: usize) -> Result<Decoder, Error> {
-    let schema = fields.get("schema").map(|schema| Schema::parse(schema.as_bytes()));
-    let format = match (fields.text("format"), schema) {
+pub(super) async fn decoder(
+    fields: &Fields,
+    chars_max: usize,
+    user: &Allowance,
+) -> Result<Decoder, Error> {
+    let format = match (fields.text("format"), fields.get("schema")) {
         ("text", _) => Format::Text,
         ("json", _) => Format::Json,
         ("hex", _) => Format::Hex,
-        (_, Some(schema)) => Format::Avro(Some(schema.map_err(Error::Invalid)?)),
+        (_, Some(schema)) => Format::Avro(Some(pasted_schema(schema, user).await?)),
         ("avro", None) => Format::Avro(None),
         (_, None) => Format::Auto,
     };
@@ -110,17 +122,44 @@ pub(super) fn decoder(fields: &Fields, chars_max: usize) -> Result<Decoder, Erro
     })
 }
 
-/// Chooses columns for log events, if these records are any. Each line lists the names that common formats have for one field.
-pub(super) fn usual_columns(records: &[Record]) -> Vec<String> {
+/// Parses the writer's Avro schema. Its data exists already, so faults that do not affect the data are ignored.
+async fn pasted_schema(text: &str, user: &Allowance) -> Result<Schema, Error> {
+    let format = schemas::Format::Avro;
+    let source = Source { format, text: text.into(), imports: Vec::new(), is_stored: true };
+    let parsed = PAGE_WORKERS.run(user, move || Schema::parse(&source)).await;
+    let invalid = |why| Error::Invalid(format!("the writer schema is not valid: {why}"));
+    parsed.ok_or(Error::Closed)?.map_err(invalid)
+}
+
+/// Chooses columns for log events, if these records are any.
+pub(super) async fn usual_columns(
+    inquiry: &ClusterQuery,
+    user: &Allowance,
+    records: &[Record],
+) -> Vec<String> {
+    let is_small =
+        |it: &Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
+    let sample: Vec<_> = records.iter().filter(|it| is_small(it)).take(SAMPLE).cloned().collect();
+    let registered = decode::registered(inquiry, user, &sample).await;
+    let choose = move || {
+        let deadline = Instant::now() + SAMPLE_TIME;
+        let plain = |record: Record| {
+            let decoder = registered.as_ref().filter(|_| Instant::now() < deadline);
+            decoder.and_then(|it| it.as_json(&record)).unwrap_or(record)
+        };
+        columns_in(&Vec::from_iter(sample.into_iter().map(plain).filter(is_small)))
+    };
+    PAGE_WORKERS.run(user, choose).await.unwrap_or_default()
+}
+
+/// Returns the usual columns that a sample has. Each line lists the names that common formats have for one field.
+fn columns_in(sample: &[Record]) -> Vec<String> {
     const USUAL: [&[&str]; 4] = [
         &["host.name", "host.hostname", "host", "hostname"],
         &["service.name", "service", "app"],
         &["log.level", "level", "severity"],
         &["message", "msg", "log"],
     ];
-    let is_small =
-        |it: &&Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
-    let sample = Vec::from_iter(records.iter().filter(is_small).take(SAMPLE));
     let is_present = |name: &&&str| {
         let mut texts = sample.iter().flat_map(|it| filter::texts(name, it, 1));
         texts.any(|text| !text.starts_with('{'))

@@ -62,7 +62,7 @@ fn row(record: &DisplayRecord, topic: &str, fields: &Fields, filter: &Filter) ->
             td.data.value {
                 input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
                 @if let Some(cell) = last.filter(|cell| !cell.text.is_empty()) { div.lead { (text(cell)) } }
-                div.text.json[record.remark == "JSON"] { (value(record, filter)) }
+                div.text.json[record.has_fields] { (value(record, filter)) }
                 div.notes {
                     @for (name, value) in &record.headers { span { (name) ": " (value.as_deref().unwrap_or("null")) } }
                     (more_headers(record))
@@ -86,7 +86,7 @@ pub(super) fn more_headers(record: &DisplayRecord) -> Markup {
 
 /// Renders the value of a record, with highlighting if it is shown as JSON.
 pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
-    let is_json = record.remark.starts_with("JSON") || record.remark.starts_with("Avro");
+    let is_json = record.has_fields || record.remark.starts_with("Avro");
     match record.value.as_deref() {
         Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => marks::json(json, filter),
         Some(text) => marked(text, filter.value.marks(text)),

@@ -20,7 +20,7 @@ use super::topic::heading;
 use super::{numbers, search_bar};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
-use crate::search::{Found, PAGE_WORKERS, Search, Stretch};
+use crate::search::{Found, Search, Stretch};
 use crate::submissions::Fields;
 
 /// The maximum number of characters of a key or value on the page of a single record.
@@ -115,7 +115,7 @@ impl<'a> Results<'a> {
         fields: &'a Fields,
     ) -> Result<Self, PageError> {
         let search = record_query::search(fields, context.broker.date())?;
-        let mut decoder = record_query::decoder(fields, LISTED_CHARS)?;
+        let mut decoder = record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
         let extents = Extents::list(inquiry, topic, fields).await?;
         let ends = positions_text(&extents.ends());
         let held_back = extents.held_back(inquiry).await;
@@ -135,13 +135,12 @@ impl<'a> Results<'a> {
                 true => None,
                 false => Some(any.run(inquiry, &context.allowance, sampled).await),
             };
-            let sample = other.as_ref().map_or(&records, |other| &other.records).clone();
-            let choose = move || record_query::usual_columns(&sample);
+            let sample = other.as_ref().map_or(&records, |other| &other.records);
             decoder.columns =
-                PAGE_WORKERS.run(&context.allowance, choose).await.unwrap_or_default();
+                record_query::usual_columns(inquiry, &context.allowance, sample).await;
         }
         let columns = decoder.columns.clone();
-        let records = decoder.decode_all(&context.allowance, records).await;
+        let records = decoder.decode_all(inquiry, &context.allowance, records).await;
         Ok(Self {
             rows: rows(&records, topic.name.as_str(), fields, &search.filter, &context.allowance)?,
             shown: records.len(),
@@ -232,7 +231,7 @@ pub(super) async fn one(
     let inquiry = context.inquire().await?;
     let topic = inquiry.topic(&name).await?;
     require_read(&context, &name)?;
-    let decoder = record_query::decoder(&context.fields, SINGLE_CHARS)?;
+    let decoder = record_query::decoder(&context.fields, SINGLE_CHARS, &context.allowance).await?;
     let partition = TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index) };
     let offset = i64::try_from(offset).unwrap_or(i64::MAX);
     let search = Search { limit: 1, ..Search::default() };
@@ -242,7 +241,8 @@ pub(super) async fn one(
     if found.lacks_room {
         return Err(refusal());
     }
-    let Some(record) = decoder.decode_all(&context.allowance, found.records).await.pop() else {
+    let mut records = decoder.decode_all(&inquiry, &context.allowance, found.records).await;
+    let Some(record) = records.pop() else {
         let is_unread = found.is_cut_short || found.has_gaps;
         if is_unread && Box::pin(may_exist(&inquiry, &partition, offset)).await {
             let why = format!(

@@ -97,8 +97,7 @@ fn options(context: &PageContext) -> Markup {
 
 /// Renders the fields that choose the format of values.
 pub(super) fn format_fields(context: &PageContext, label: &str) -> Markup {
-    let schema =
-        "Avro writer schema, for plain datums and Confluent's framing. Container files need none.";
+    let schema = "Avro writer schema. Container files and registered schemas need none.";
     html! {
         (context.select(label, "format", &FORMATS))
         (context.lines(schema, "schema", 3, r#"{"type": "record", "name": …}"#))

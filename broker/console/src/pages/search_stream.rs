@@ -94,17 +94,21 @@ impl Stream {
         require_read(&context, &name)?;
         let fields = &context.fields;
         let now = context.broker.date();
-        let search = Arc::new(record_query::search(fields, now)?);
-        record_query::decoder(fields, LISTED_CHARS)?;
+        let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
+        let mut search = record_query::search(fields, now)?;
+        // The histogram needs the level of every match.
+        search.decodes.value |= goal == Goal::Count;
+        let search = Arc::new(search);
+        record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
         let extents = Extents::list(&inquiry, &topic, fields).await?;
         if !extents.has_gaps {
             inquiry.excuse_brokers();
         }
         let held_back = extents.held_back(&inquiry).await;
         let stretches = extents.narrow(&inquiry, fields, &search).await?;
-        let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
         let cluster = sessions::for_searching(&context.broker, &context.user);
-        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, &context.allowance, stretches);
+        let (schemas, user) = (&inquiry.schemas, &context.allowance);
+        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, schemas, user, stretches);
         scan.chart_range(now);
         Ok(Self {
             credential: credential_of(&context),
@@ -157,9 +161,8 @@ impl Stream {
             return Ok(None);
         }
         let fields = &self.context.fields;
-        let records = record_query::decoder(fields, LISTED_CHARS)?
-            .decode_all(&self.context.allowance, records)
-            .await;
+        let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
+        let records = decoder.decode_all(&self.inquiry, &self.context.allowance, records).await;
         let rows =
             rows(&records, &self.topic, fields, &self.search.filter, &self.context.allowance)?;
         self.sent = ids;

@@ -93,7 +93,7 @@ impl Tail {
     async fn read(&mut self) -> Result<Update, PageError> {
         let (inquiry, fields) = (self.context.inquire().await?, &self.context.fields);
         let topic = inquiry.topic(&self.topic).await?;
-        let decoder = record_query::decoder(fields, LISTED_CHARS)?;
+        let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
         let Extents { mut stretches, has_gaps } = Extents::list(&inquiry, &topic, fields).await?;
         if !has_gaps {
             inquiry.excuse_brokers();
@@ -104,7 +104,7 @@ impl Tail {
         }
         let found = self.search.run(&inquiry, &self.context.allowance, stretches).await;
         let mut passed_over: i64 = found.remaining.iter().map(Stretch::count).sum();
-        let records = decoder.decode_all(&self.context.allowance, found.records).await;
+        let records = decoder.decode_all(&inquiry, &self.context.allowance, found.records).await;
         let rows =
             rows(&records, &topic.name, fields, &self.search.filter, &self.context.allowance);
         let mut notes = inquiry.notes();

@@ -18,7 +18,7 @@ use super::controls::tabs;
 use super::layout::{is_for_reader, scrolling_table};
 use super::widgets::{tile, title};
 use super::words::NONE_FOUND;
-use super::{clients, groups, numbers, records, store, topic_changes, words};
+use super::{clients, groups, numbers, records, store, subjects, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Track};
 use crate::observer::{ANSWER_WAIT, PeerResponse, Question, query_all};
@@ -49,6 +49,7 @@ pub(super) async fn page(
     .await;
     let clients = clients::of_topic(&inquiry, Some(&name)).await;
     let uploads = Box::pin(store::of_topic(&context.broker, &inquiry, &name)).await;
+    let schemas = Box::pin(subjects::of_topic(&inquiry, &name)).await;
     let last_write_ms = context.console.pipelines(ANSWER_WAIT).await.last_write_ms(&name);
     let content = html! {
         (heading(&name, "Overview"))
@@ -61,6 +62,7 @@ pub(super) async fn page(
         (partitions(&topic, &extents, &sizes))
         div.actions { (topic_changes::partition_forms(&context, &topic)) }
         (uploads)
+        (schemas)
         h2 { "Consumer groups" }
         @if readers.is_empty() && !inquiry.is_complete() {
             p.quiet { (NONE_FOUND) }

@@ -9,6 +9,7 @@
 //! A scan advances only while its owner waits for it, and holds no fetched data in between. Dropping it cancels it. The next page
 //! starts from the offsets that this one does not cover, so paging neither skips nor repeats a record.
 
+mod framing;
 mod histogram;
 mod level;
 mod page;
@@ -28,6 +29,7 @@ use protocol::ids::TopicPartition;
 use server::scheduling::Charge;
 use tokio::time::timeout_at;
 
+pub(crate) use framing::Parts;
 pub(crate) use histogram::{Counts, Histogram};
 pub(crate) use level::Level;
 pub(crate) use scan::{Goal, Scan};
@@ -49,6 +51,8 @@ static RUNNING: Turns = Turns::new(4, 3);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Search {
     pub(crate) filter: Filter,
+    /// The parts that are decoded with their registered schemas before they are compared.
+    pub(crate) decodes: Parts,
     pub(crate) newest_first: bool,
     /// The maximum number of records on a page.
     pub(crate) limit: usize,
@@ -88,7 +92,9 @@ impl Search {
         stretches: Vec<Stretch>,
     ) -> Found {
         let cluster = inquiry.cluster().clone();
-        let mut scan = Scan::new(Arc::new(self.clone()), Goal::QuickPage, cluster, user, stretches);
+        let search = Arc::new(self.clone());
+        let mut scan =
+            Scan::new(search, Goal::QuickPage, cluster, &inquiry.schemas, user, stretches);
         let deadline = inquiry.step_deadline();
         let advance = async {
             let _turn = RUNNING.take(user).await;

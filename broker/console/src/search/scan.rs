@@ -18,6 +18,7 @@ use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
 use super::{BUDGET_BYTES, Found, Search, Stretch, Turns};
 use crate::allowance::Allowance;
 use crate::query::{ClusterQuery, sentence};
+use crate::schema_cache::{SchemaCache, TOO_SLOW};
 
 /// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one round fits into the budget.
 const FETCH_BYTES: Range<usize> = 16 << 10..1 << 20;
@@ -92,6 +93,7 @@ impl Scan {
         search: Arc<Search>,
         goal: Goal,
         cluster: Cluster,
+        schemas: &SchemaCache,
         user: &Allowance,
         stretches: Vec<Stretch>,
     ) -> Self {
@@ -100,6 +102,7 @@ impl Scan {
             let fetch_bytes = share.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
             Reader {
                 cluster,
+                schemas: schemas.clone(),
                 user: user.clone(),
                 workers: &PAGE_WORKERS,
                 fetch_bytes,
@@ -109,6 +112,7 @@ impl Scan {
             let fetch_bytes = FETCH_BYTES.end;
             Reader {
                 cluster,
+                schemas: schemas.clone(),
                 user: user.clone(),
                 workers: &STREAM_WORKERS,
                 fetch_bytes,
@@ -294,7 +298,8 @@ impl Scan {
             window.skipped.map(|(_, why)| format!("{} The batch is left out.", sentence(&why)));
         let headers =
             || format!("Only the first {} headers of a record are read.", Peek::HEADERS_MAX);
-        skipped.or(window.lacks_headers.then(headers))
+        let schemas = window.lacks_schemas.then(|| TOO_SLOW.to_owned());
+        skipped.or(window.lacks_headers.then(headers)).or(schemas)
     }
 
     /// Returns the offsets of a stretch that the page does not cover.

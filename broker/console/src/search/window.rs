@@ -2,6 +2,9 @@
 //!
 //! A log can only be read forwards. A search for the newest records therefore moves backwards from window to window, and reads each one
 //! from its start. While a worker matches the records of one fetch, the next fetch is already under way.
+//!
+//! A worker cannot wait for the schema registry. From the first framed record on, it therefore only collects the records. Their schemas
+//! are then looked up, and a second job decodes and compares them. A match is kept as it was written.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -14,21 +17,31 @@ use client::{Cluster, Error};
 use futures::future::{OptionFuture, join};
 use protocol::batch::Header;
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
+use schemas::Decoder;
 use server::scheduling::Charge;
+use tokio::time::Instant;
 
 use super::page::is_overfull;
 use super::workers::Workers;
 use super::workspace::{BATCH_BYTES, Workspace};
 use super::{Histogram, Level, Search, weight};
 use crate::allowance::Allowance;
+use crate::schema_cache::SchemaCache;
 
 /// The size of the records that a worker matches before other searches get their turn.
 const JOB_BYTES: usize = 4 << 20;
+/// The maximum number of records that wait for their schemas.
+const WAITING_MAX: usize = 8192;
+/// The time for which they wait.
+const LOOKUP_TIME: Duration = Duration::from_secs(2);
+/// The time after which a window ends early, if it is spent on decoding. The size of a record says little about that cost.
+const DECODE_TIME: Duration = Duration::from_millis(500);
 
 /// The way in which all windows of a scan are read.
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) cluster: Cluster,
+    pub(super) schemas: SchemaCache,
     pub(super) user: Allowance,
     pub(super) workers: &'static Workers,
     pub(super) fetch_bytes: usize,
@@ -61,6 +74,12 @@ pub(super) struct Window {
     pub(super) skipped: Option<(i64, Error)>,
     /// True if a match may have more headers than were read.
     pub(super) lacks_headers: bool,
+    /// True if records were compared without decoding, because the registry was too slow.
+    pub(super) lacks_schemas: bool,
+    /// The records that have been read, but are compared only once their schemas are known.
+    waiting: Vec<Record>,
+    /// The time that is left for decoding.
+    decode_time: Duration,
     workspace: Workspace,
 }
 
@@ -101,7 +120,7 @@ impl Reader {
             let (sifted, ahead) =
                 join(Box::pin(self.sift(window, fetched)), OptionFuture::from(ahead)).await;
             window = sifted?;
-            if !has_more || window.reached != next {
+            if !has_more || window.reached != next || window.is_out_of_time() {
                 return Ok(Some(window));
             }
             let following = match ahead {
@@ -134,21 +153,32 @@ impl Reader {
             }
             let job = move || {
                 let has_more = window.sift(&mut fetched.peek);
-                (window, has_more.then_some(fetched))
+                (window, fetched, has_more)
             };
-            match self.workers.run(&self.user, job).await.ok_or(Error::Closed)? {
-                (sifted, Some(rest)) if sifted.tally.bytes < 2 * self.window_bytes => {
-                    window = sifted;
-                    fetched = rest;
-                }
-                (mut sifted, rest) => {
-                    drop(rest);
-                    // A quota or an unreachable leader can delay the next fetch.
-                    sifted.workspace.shrink(sifted.match_bytes);
-                    return Ok(sifted);
-                }
+            let has_more;
+            (window, fetched, has_more) =
+                self.workers.run(&self.user, job).await.ok_or(Error::Closed)?;
+            if !window.waiting.is_empty() {
+                window = Box::pin(self.decode(window, fetched.peek.next_offset())).await?;
+            }
+            if !has_more || window.tally.bytes >= 2 * self.window_bytes || window.is_out_of_time() {
+                drop(fetched);
+                // A quota or an unreachable leader can delay the next fetch.
+                window.workspace.shrink(window.match_bytes);
+                return Ok(window);
             }
         }
+    }
+
+    /// Looks up the schemas of the waiting records, and matches them. `next` is the offset after them.
+    async fn decode(&self, mut window: Window, next: Offset) -> Result<Window, Error> {
+        let decoder = self.schemas.decoder_for(&window.waiting, &self.user, LOOKUP_TIME).await;
+        window.lacks_schemas |= decoder.is_none();
+        let job = move || {
+            window.sift_waiting(decoder.as_ref(), next);
+            window
+        };
+        self.workers.run(&self.user, job).await.ok_or(Error::Closed)
     }
 }
 
@@ -174,6 +204,9 @@ impl Window {
             throttle: Duration::ZERO,
             skipped: None,
             lacks_headers: false,
+            lacks_schemas: false,
+            waiting: Vec::new(),
+            decode_time: DECODE_TIME,
             workspace: Workspace::new(user),
         }
     }
@@ -181,6 +214,10 @@ impl Window {
     /// Returns the number of bytes that the window has cost.
     pub(super) fn cost(&self) -> usize {
         self.fetched_bytes.max(self.tally.bytes)
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.decode_time.is_zero() || self.lacks_schemas
     }
 
     /// Matches the next records of a fetch. Returns whether it may have more for this window.
@@ -191,7 +228,7 @@ impl Window {
         let has_more = loop {
             if peek.next_offset().get() >= self.offsets.end {
                 break false;
-            } else if self.tally.bytes >= bytes_max {
+            } else if self.tally.bytes >= bytes_max || self.waiting.len() == WAITING_MAX {
                 break true;
             }
             match peek.next() {
@@ -201,7 +238,7 @@ impl Window {
                         let (first, last) = times.unwrap_or((time, time));
                         times = Some((first.min(time), last.max(time)));
                     }
-                    self.look_at(record);
+                    self.take(record);
                 }
                 Some(Err(error)) => {
                     self.tally.bytes += Peek::UNPACKED_BYTES_MAX;
@@ -216,20 +253,51 @@ impl Window {
             self.tally.histogram.cover(first);
             self.tally.histogram.cover(last);
         }
-        for record in self.matches.iter_mut().filter(|record| record.offset.get() >= self.reached) {
-            detach(record);
+        if self.waiting.is_empty() {
+            self.end_job(peek.next_offset());
         }
-        self.reached = peek.next_offset().get().min(self.offsets.end);
-        self.workspace.end_job(self.match_bytes);
         has_more
     }
 
-    fn look_at(&mut self, record: Record) {
-        self.tally.scanned += 1;
+    /// Matches the waiting records. If the time runs out, the window ends after the last one that was compared.
+    fn sift_waiting(&mut self, decoder: Option<&Decoder>, mut next: Offset) {
+        let deadline = Instant::now() + self.decode_time;
+        for (index, record) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
+            if index > 0 && Instant::now() >= deadline {
+                next = record.offset;
+                break;
+            }
+            let decoded = decoder.and_then(|decoder| decoder.as_json(&record));
+            self.look_at(record, decoded.as_ref());
+        }
+        self.decode_time = deadline.saturating_duration_since(Instant::now());
+        self.end_job(next);
+    }
+
+    /// Advances to an offset, and releases all records before it but the matches.
+    fn end_job(&mut self, next: Offset) {
+        for record in self.matches.iter_mut().filter(|record| record.offset.get() >= self.reached) {
+            detach(record);
+        }
+        self.reached = next.get().min(self.offsets.end);
+        self.workspace.end_job(self.match_bytes);
+    }
+
+    /// Compares a record, unless it or an earlier one has to wait for a schema.
+    fn take(&mut self, record: Record) {
         self.tally.bytes += weight(&record);
-        if self.search.filter.matches(&record) {
+        match self.waiting.is_empty() && !self.search.decodes.may_be_framed(&record) {
+            true => self.look_at(record, None),
+            false => self.waiting.push(record),
+        }
+    }
+
+    fn look_at(&mut self, record: Record, decoded: Option<&Record>) {
+        self.tally.scanned += 1;
+        let seen = decoded.unwrap_or(&record);
+        if self.search.filter.matches(seen) {
             self.tally.matches += 1;
-            self.tally.histogram.count(record.timestamp, Level::of(record.value.as_deref()));
+            self.tally.histogram.count(record.timestamp, Level::of(seen.value.as_deref()));
             self.lacks_headers |= record.headers.len() == Peek::HEADERS_MAX;
             self.keep(record);
         }

@@ -2,7 +2,7 @@
 //!
 //! The size of a batch is unknown until it has been decompressed. So a window first allows a small size, and pauses before a larger batch.
 //! It then waits for the broker's only large workspace. It keeps that only for the records of one fetch, and never while it waits for
-//! a visitor or a broker.
+//! a visitor or for another fetch.
 
 use client::consumer::Peek;
 use server::scheduling::Charge;

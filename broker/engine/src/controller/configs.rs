@@ -162,6 +162,7 @@ impl Controller {
         {
             super::quotas::require_storage_version("deletion.protection", draft.image())?;
         }
+        super::schemas::check_configs(resource, draft.image())?;
         self.rules.check(resource, &values)
     }
 }

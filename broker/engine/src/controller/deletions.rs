@@ -133,6 +133,7 @@ impl Controller {
         let (topic, image) = (topics::find(topic, draft)?, draft.image());
         let (name, id) = (topic.name.clone(), topic.id);
         links::check_deletable(topic, image)?;
+        super::check_not_registry_topic(&name, "delete the topic", image)?;
         // A copy gets its settings from the link's source, so an operator could not remove its protection here.
         if draft.topic_rules(&name).is_protected && !image.links().is_copy(id) {
             let message = format!(

@@ -11,7 +11,7 @@ use super::leaders::Settled;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
-use crate::metadata::{Anomaly, Partition, Topic};
+use crate::metadata::{Anomaly, LeaderChange, Partition, Topic};
 
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,7 +114,7 @@ impl Controller {
 }
 
 fn allows_unclean(topic: &str, draft: &Draft) -> bool {
-    let topic = draft.image().topic(topic);
+    let topic = draft.image().topic(topic).filter(|_| !draft.image().is_registry_topic(topic));
     topic.is_some_and(|topic| draft.topic_rules(&topic.name).allows_unclean)
 }
 
@@ -139,8 +139,15 @@ fn elect(
         let message = format!("partition {name}-{index} does not exist");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    let settled = choose(partition, (topic.id, index), draft)?;
-    let record = settled.record(topic.id, index, partition);
+    let key = (topic.id, index);
+    let settled = choose(partition, key, draft)?;
+    let leader = settled.leader;
+    let is_clean = leader.is_some_and(|id| partition.isr.contains(&id) && draft.can_lead(id, key));
+    let mut record = settled.record(topic.id, index, partition);
+    if !is_clean && draft.image().is_registry_topic(name) {
+        // As after a restore, the jump tells the registry that it may have forgotten schema ids.
+        record.leader = Some(LeaderChange { leader, epoch: partition.unused_epoch() });
+    }
     draft.add(record);
     Ok(())
 }

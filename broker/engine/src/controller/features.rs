@@ -10,7 +10,8 @@ use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     ClusterRecord, FeatureRecord, Image, KnownFeature, LINK_VERSION, METADATA_VERSION,
-    MetadataVersion, QuotaKey, REMOTE_VERSION, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
+    MetadataVersion, QuotaKey, REGISTRY_VERSION, REMOTE_VERSION, ResourceKind, SHARE_VERSION,
+    STORAGE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -165,6 +166,9 @@ impl Controller {
                 "feature {name} cannot be set to level 0, because the cluster has used an object store"
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
+        }
+        if *name == *REGISTRY_VERSION && level > held {
+            super::schemas::check_takeover(image)?;
         }
         if *name == *SHARE_VERSION {
             check_share_version(image, held, level)?;

@@ -149,7 +149,7 @@ fn settled(
         (leader, isr) = (Some(other), vec![other]);
     }
     if let Some(id) = concerned.filter(|id| leader.is_some_and(|leader| leader != *id))
-        && holds_up_leader(topic, event, condition(id))
+        && holds_up_leader(draft.image().is_own_topic(&topic.name), event, condition(id))
     {
         isr.retain(|other| *other != id);
     }
@@ -168,9 +168,9 @@ fn settled(
 }
 
 /// Returns whether a follower must leave the ISR now, instead of after `replica.lag.time.max.ms`.
-fn holds_up_leader(topic: &Topic, event: ClusterEvent, condition: Option<Condition>) -> bool {
+fn holds_up_leader(is_own_topic: bool, event: ClusterEvent, condition: Option<Condition>) -> bool {
     match (event, condition) {
-        (ClusterEvent::Reported(_), Some(Condition::Full)) => !topic.name.is_internal(),
+        (ClusterEvent::Reported(_), Some(Condition::Full)) => !is_own_topic,
         // An unreachable broker may not even learn of the new leader.
         (ClusterEvent::StatusChanged(_), Some(Condition::Unreachable))
         | (_, Some(Condition::Failed)) => true,

@@ -96,7 +96,7 @@ pub struct StopLinkedTopic {
     pub leader: Option<(PartitionIndex, LeaderEpoch)>,
 }
 
-/// A request to keep the leader epochs of copied partitions above those of the source.
+/// A request to keep the leader epochs of copied partitions above those of the source, or to make that of the registry's topic jump.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaiseLeaderEpochs {
     /// The partitions, each with an epoch that its leader epoch must exceed. Ordinary partitions are skipped.
@@ -223,7 +223,15 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiE
     request.link.check_current(&image)?;
     draft.add(LinkRecord { name: name.into(), link: None });
     let copies = linked_topics(name, &image).filter(|(_, linked)| linked.state.is_copy());
-    copies.for_each(|(topic, _)| renew_leaders(topic, draft));
+    for (topic, _) in copies {
+        renew_leaders(topic, draft);
+        if *topic.name == *TopicName::SCHEMAS {
+            // The source may have assigned schema ids that the copy lacks. The jump makes the registry skip them.
+            for (index, partition) in topic.numbered() {
+                raise_epoch(topic.id, index, partition.unused_epoch(), draft);
+            }
+        }
+    }
     Ok(())
 }
 
@@ -278,7 +286,7 @@ pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Re
         if *above > EPOCH_MAX {
             outcome =
                 Err(invalid(format!("leader epoch {above} exceeds the maximum of {EPOCH_MAX}")));
-        } else if follows_source(*id, draft.image()) {
+        } else if follows_source(*id, draft.image()) || is_registrys(*id, draft.image()) {
             raise_epoch(*id, *index, *above, draft);
         }
     }
@@ -290,6 +298,10 @@ pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Re
 fn follows_source(id: TopicId, image: &Image) -> bool {
     let transactions = image.topic(TopicName::TRANSACTION_STATE);
     image.links().is_copy(id) || transactions.is_some_and(|topic| topic.id == id)
+}
+
+fn is_registrys(id: TopicId, image: &Image) -> bool {
+    image.topics().by_id(id).is_some_and(|topic| image.is_registry_topic(&topic.name))
 }
 
 /// Starts a new leader epoch in every partition, so that its leader takes the role that the topic's new state requires.

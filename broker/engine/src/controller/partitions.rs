@@ -96,6 +96,7 @@ impl Controller {
             if let Some(known) = draft.image().topic(&topic.name) {
                 super::check_unlinked(known, "add partitions", "finish", draft.image())?;
             }
+            super::check_not_registry_topic(&topic.name, "add partitions", draft.image())?;
             draft.attempt(validate_only, |draft| self.grow(topic, &mut total, draft))
         };
         topics.iter().map(&mut grow).collect()
@@ -273,15 +274,14 @@ fn check_proposed(
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
+    let is_own = draft.image().is_own_topic(topic);
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
-        draft.image().brokers().check_in_sync(*id, Some(epoch), topic.is_internal()).map_err(
-            |why| {
-                let message = format!("broker {id} cannot join the ISR: it {why}");
-                ApiError::new(ErrorCode::IneligibleReplica, message)
-            },
-        )?;
+        draft.image().brokers().check_in_sync(*id, Some(epoch), is_own).map_err(|why| {
+            let message = format!("broker {id} cannot join the ISR: it {why}");
+            ApiError::new(ErrorCode::IneligibleReplica, message)
+        })?;
     }
     Ok(())
 }

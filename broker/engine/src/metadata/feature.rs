@@ -39,6 +39,9 @@ pub const STORAGE_VERSION: &str = "sapwood.storage.version";
 /// Determines whether the metadata may contain remote logs and backups. The first backup enables it. Clients do not see it.
 pub const REMOTE_VERSION: &str = "sapwood.remote.version";
 
+/// Determines whether `_schemas` belongs to the brokers. The schema registry's first change enables it. Clients do not see it.
+pub const REGISTRY_VERSION: &str = "sapwood.registry.version";
+
 /// A feature that a release supports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownFeature {
@@ -58,12 +61,13 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(LINK_VERSION, 0, 1),
     known(STORAGE_VERSION, 0, 1),
     known(REMOTE_VERSION, 0, 1),
+    known(REGISTRY_VERSION, 0, 1),
 ];
 
 impl KnownFeature {
     /// Returns whether the feature stays off until its first use, so that a cluster which never uses it can be rolled back.
     pub fn is_on_demand(&self) -> bool {
-        self.name == LINK_VERSION || self.name == REMOTE_VERSION
+        [LINK_VERSION, REMOTE_VERSION, REGISTRY_VERSION].contains(&&*self.name)
     }
 }
 

@@ -42,7 +42,7 @@ pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
-    REMOTE_VERSION, SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
+    REGISTRY_VERSION, REMOTE_VERSION, SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
 };
 pub use image::{
     Acls, Anomaly, Broker, Brokers, Census, ConfigValues, Configs, Credentials, Entries, History,

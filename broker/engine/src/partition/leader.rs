@@ -117,6 +117,11 @@ impl Leader {
         self.epoch_start
     }
 
+    /// Returns the end of the acknowledged records. Below [`Self::epoch_start`], an earlier leader may have acknowledged more.
+    pub fn acknowledged(&self) -> Offset {
+        self.acknowledged
+    }
+
     /// Returns the replicas and their progress.
     pub fn replicas(&self) -> &Replicas {
         &self.replicas

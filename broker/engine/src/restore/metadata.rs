@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
+use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId, TopicName};
 use protocol::placement::{self, State};
 
-use super::{Destination, announcement};
+use super::{Destination, announcement, fnv};
 use crate::metadata::backup::{Backup, BackupName};
 use crate::metadata::{
     BackupRecord, ClusterRecord, ConfigResource, Image, PartitionRecord, ProducerIds,
@@ -19,6 +19,9 @@ use crate::metadata::{
 /// Parts of the keys of Kafka's passwords and private keys. Only an adoption can have brought those into the metadata.
 const SENSITIVE: [&str; 6] =
     ["password", "passphrase", "secret", "jaas", "ssl.keystore.key", "certificate"];
+
+/// The maximum number of jumps of the leader epoch of `_schemas` in one restore.
+const SCHEMAS_JUMPS_MAX: u128 = 64;
 
 /// The metadata of a restored cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,13 +82,23 @@ fn place(old: &Image, to: &Destination) -> Partitions {
         for ((index, was), replicas) in topic.numbered().zip(lists) {
             let record = PartitionRecord {
                 leader: None,
-                leader_epoch: was.unused_epoch(),
+                leader_epoch: was.epoch_after_jumps(epoch_jumps(topic, to)),
                 ..PartitionRecord::new(topic.id, index, &replicas, &replicas)
             };
             placed.insert((topic.id, index), record);
         }
     }
     placed
+}
+
+/// Returns how often a topic's leader epochs jump. The registry skips ids for each jump, so two clusters that are restored from one
+/// backup rarely assign the same ids.
+fn epoch_jumps(topic: &Topic, to: &Destination) -> u8 {
+    if *topic.name != *TopicName::SCHEMAS {
+        return 1;
+    }
+    let jumps = 1 + fnv(to.cluster_id.as_bytes()) % SCHEMAS_JUMPS_MAX;
+    u8::try_from(jumps).expect("the maximum fits")
 }
 
 /// Returns the topics, and then those in the trash.

@@ -197,6 +197,19 @@ fn an_image_keeps_the_topics_and_nothing_of_the_old_brokers() {
 }
 
 #[test]
+fn two_restores_of_one_backup_give_the_schemas_different_epochs() {
+    let (mut backup, id) = (backup(), TopicId(Uuid::from_u128(3)));
+    backup.records.push(TopicRecord { id, name: topic(TopicName::SCHEMAS) }.into());
+    backup.records.push(PartitionRecord::new(id, FIRST, &[NodeId(1)], &[NodeId(1)]).into());
+    let [first, second] = ["new-1", "new-2"].map(|cluster_id| {
+        let destination = Destination { cluster_id: cluster_id.into(), ..to(&[4]) };
+        let restored = image(&name(), &backup, &destination).image;
+        restored.partition(TopicName::SCHEMAS, FIRST).expect("it is kept").epoch_jumps()
+    });
+    assert!(first > 0 && second > 0 && first != second, "{first}, {second}");
+}
+
+#[test]
 fn the_delay_of_a_deleted_topic_has_no_start_in_a_restored_image() {
     let mut backup = backup();
     backup.records.push(TrashStateRecord { id: DELETED, state: TrashState::default() }.into());

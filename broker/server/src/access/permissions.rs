@@ -77,7 +77,7 @@ impl Permissions {
         resource: ResourceType,
         name: &str,
     ) -> Result<(), Denial> {
-        self.record(operation, resource, name, self.decide(operation, resource, name))
+        self.record(operation, resource, name, self.allows(operation, resource, name))
     }
 
     /// Like [`Self::require`], but also succeeds if the client may perform the operation `on_cluster` on the cluster resource.
@@ -88,8 +88,8 @@ impl Permissions {
         name: &str,
         on_cluster: Operation,
     ) -> Result<(), Denial> {
-        let is_allowed = self.decide(operation, resource, name)
-            || self.decide(on_cluster, ResourceType::Cluster, CLUSTER_NAME);
+        let is_allowed = self.allows(operation, resource, name)
+            || self.allows(on_cluster, ResourceType::Cluster, CLUSTER_NAME);
         self.record(operation, resource, name, is_allowed)
     }
 
@@ -114,7 +114,7 @@ impl Permissions {
             operation,
             cluster,
             CLUSTER_NAME,
-            may_write || self.decide(operation, cluster, CLUSTER_NAME),
+            may_write || self.allows(operation, cluster, CLUSTER_NAME),
         )
     }
 
@@ -124,8 +124,15 @@ impl Permissions {
     pub fn may_see(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         use Operation::{ClusterAction, Describe, DescribeConfigs, Read};
         let is_recorded = matches!(operation, Describe | DescribeConfigs | Read | ClusterAction);
-        self.decide(operation, resource, name)
+        self.allows(operation, resource, name)
             && (!is_recorded || self.record(operation, resource, name, true).is_ok())
+    }
+
+    /// Returns whether the client has a permission. Nothing is recorded, so the caller must [require](Self::require) the one it acts on.
+    pub fn allows(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.authorizer().is_none_or(|(authorizer, image, requester)| {
+            authorizer.allows(image.acls(), requester, operation, (resource, name))
+        })
     }
 
     /// Returns whether a request that was allowed to read something, and has waited since, may still read it according to `image`: the
@@ -143,7 +150,7 @@ impl Permissions {
 
     /// Returns whether the client has the permission of a node. Nothing is recorded, because this only decides who pays for a request.
     pub(crate) fn may_act_as_node(&self) -> bool {
-        self.decide(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
+        self.allows(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
     }
 
     /// Like [`Self::may_see`], for describing a topic that is given by name, by id, or both.
@@ -182,7 +189,7 @@ impl Permissions {
     pub(crate) fn narrow(&self, operations: &mut i32, resource: ResourceType, name: &str) {
         for operation in Operation::ALL {
             let bit = 1 << operation.code();
-            if *operations & bit != 0 && !self.decide(*operation, resource, name) {
+            if *operations & bit != 0 && !self.allows(*operation, resource, name) {
                 *operations &= !bit;
             }
         }
@@ -195,12 +202,6 @@ impl Permissions {
             image,
             Requester { principal: &client.principal, host: client.address },
         ))
-    }
-
-    fn decide(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
-        self.authorizer().is_none_or(|(authorizer, image, requester)| {
-            authorizer.allows(image.acls(), requester, operation, (resource, name))
-        })
     }
 
     /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership of a delegation token.

@@ -26,9 +26,6 @@ use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::tails::{LogCut, Tails};
 use crate::logs::remote::upload::is_uploaded;
 
-/// The topic of a schema registry. It is noted last, so that a backup has the schema of each record.
-const SCHEMAS: &str = "_schemas";
-
 /// The time after which the cut of a silent planner is dropped, with the segments that it keeps alive.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 
@@ -166,7 +163,8 @@ async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
 
 /// Blocks.
 fn note(broker: &Broker, mut cut: Cut, step: Step) -> Cut {
-    let is_schemas = |topic: &TopicName| topic.as_str() == SCHEMAS;
+    // The topic of a schema registry is noted last, so that a backup has the schema of each record.
+    let is_schemas = |topic: &TopicName| topic.as_str() == TopicName::SCHEMAS;
     if step == Step::Ends {
         cut.hosted = Topics::clone(&broker.partitions.registry.topics());
     }
@@ -214,7 +212,7 @@ async fn report(
 /// them, a client that keeps creating topics would make every backup inconsistent.
 fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();
-    for topic in image.topics().iter().filter(|it| it.name.as_str() != SCHEMAS) {
+    for topic in image.topics().iter().filter(|it| it.name.as_str() != TopicName::SCHEMAS) {
         let (known, open) = (earlier.topics().by_id(topic.id), hosted.by_id(topic.id));
         for (index, partition) in topic.numbered() {
             if known.is_none_or(|it| it.partition(index).is_none())

@@ -24,7 +24,7 @@ pub fn load_checked(sources: &Sources) -> Loaded {
 /// Returns the name of each listener that uses TLS, with the time until its certificate expires.
 pub fn certificate_validity(config: &BrokerConfig) -> Vec<(&str, Duration)> {
     let listeners = config.cluster.listeners.iter().map(|one| (one.name.as_str(), &one.tls));
-    let all = listeners.chain([("HTTP", &config.http_tls)]);
+    let all = listeners.chain([("HTTP", &config.http_tls), ("REGISTRY", &config.registry_tls)]);
     all.filter_map(|(name, tls)| Some((name, tls::remaining_validity(tls.as_ref()?)?))).collect()
 }
 
@@ -34,6 +34,9 @@ fn problems(config: &BrokerConfig) -> Vec<Problem> {
         cluster.listeners.iter().filter_map(|listener| of_listener(config, listener)).collect();
     if let Some(Err(error)) = config.http_tls.as_ref().map(tls::check) {
         problems.push(unusable("http.listener", &error));
+    }
+    if let Some(Err(error)) = config.registry_tls.as_ref().map(tls::check) {
+        problems.push(unusable("schema.registry.listener", &error));
     }
     // Report each problem with a listener's files only once.
     let tcp: Arc<dyn Connector> = Arc::new(Tcp);

@@ -20,7 +20,7 @@ use super::error::StartError;
 use super::node::{Node, OpenedNode};
 use super::registration::host_name;
 use crate::Broker;
-use crate::access::auth::{ListenerAuth, PrincipalCell};
+use crate::access::auth::{Issuer, ListenerAuth, PrincipalCell};
 use crate::access::client_quotas::CONNECTION_DELAY_MAX;
 use crate::api::Dispatcher;
 use crate::logs::descriptors::connections_max;
@@ -50,6 +50,13 @@ pub struct Bound {
     pub at: SocketAddr,
     tls: Option<Arc<ServerTls>>,
     auth: Option<Arc<ListenerAuth>>,
+}
+
+impl Bound {
+    /// Returns the issuer whose OAuth tokens the listener accepts.
+    pub fn issuer(&self) -> Option<Arc<Issuer>> {
+        self.auth.as_ref()?.issuer.clone()
+    }
 }
 
 /// Binds every listener.

@@ -23,6 +23,7 @@ use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
 use crate::scheduling::{Accounts, FairScheduler, StoredState, Unpacking};
+use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -105,6 +106,7 @@ impl Parts {
             replication: Replication::default(),
             shares: Shares::default(),
             links: Links { sources, switching: Switching::default() },
+            schemas: Schemas::default(),
             records: RecordResources::new(&platform, Unpacking::new(budget)),
             metrics,
             platform,

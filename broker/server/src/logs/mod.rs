@@ -300,7 +300,7 @@ impl Partitions {
     /// Returns whether a follower may append to this replica. On a nearly full disk, the remaining space is reserved
     /// for offsets, metadata and deletions.
     pub(crate) fn may_copy(&self, hosted: &HostedPartition) -> bool {
-        self.dirs[hosted.log_dir()].space.has_space() || hosted.id.topic.is_internal()
+        self.dirs[hosted.log_dir()].space.has_space() || self.image().is_own_topic(&hosted.id.topic)
     }
 
     /// Returns the ranges of records that are missing on disk, or damaged beyond repair, sorted by partition.

@@ -66,7 +66,7 @@ pub(crate) async fn load_cold(
 }
 
 /// Runs reads on the blocking pool, in a tenant's turn at a disk. Fails if the disk does not respond.
-pub(super) async fn run_cold<T: Send + 'static>(
+pub(crate) async fn run_cold<T: Send + 'static>(
     partitions: &Partitions,
     tenant: &Tenant,
     log_dir: LogDirId,

@@ -8,6 +8,7 @@ use engine::partition::Tail;
 use engine::share::BATCH_BYTES_MAX;
 use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, TimestampType};
+use protocol::extension::AppendSchemaLog;
 use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 use storage::log::LogConfig;
 
@@ -108,14 +109,19 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
     // A batch must fit into a segment.
     let least = BUDGET_SEGMENT_BYTES_MIN.max(common.max_message_bytes as usize);
     let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
-    // The snapshot of a share-partition is one record.
-    let snapshot = if *id.topic == *TopicName::SHARE_GROUP_STATE { BATCH_BYTES_MAX } else { 0 };
+    let own_batch = match id.topic.as_str() {
+        // The snapshot of a share-partition is one record.
+        TopicName::SHARE_GROUP_STATE => BATCH_BYTES_MAX,
+        TopicName::SCHEMAS => AppendSchemaLog::BATCH_BYTES_MAX,
+        _ => 0,
+    };
+    // The broker itself depends on these topics. `_schemas` always counts, because the brokers may take it over at any time.
+    let is_always_synced = id.topic.is_internal() || *id.topic == *TopicName::SCHEMAS;
     LogConfig {
-        segment_bytes: size(share.min(common.segment_bytes as usize).max(snapshot)),
+        segment_bytes: size(share.min(common.segment_bytes as usize).max(own_batch)),
         roll_jitter_ms: jitter(common.roll_jitter_ms, id),
-        max_message_bytes: common.max_message_bytes.max(size(snapshot)),
-        // Internal topics are always synced, since the broker itself depends on them.
-        write_caching: common.write_caching && !id.topic.is_internal(),
+        max_message_bytes: common.max_message_bytes.max(size(own_batch)),
+        write_caching: common.write_caching && !is_always_synced,
         ..common
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::{Condition, ReplicasLost};
+use engine::controller::{Condition, RaiseLeaderEpochs, ReplicasLost};
 use engine::metadata::Image;
 use engine::partition::{Comparison, Doubt, Verdict};
 use futures::future::join_all;
@@ -36,6 +36,7 @@ struct OpenDoubt {
     since: Instant,
     target: Option<Offset>,
     is_logged: bool,
+    has_jumped: bool,
 }
 
 impl Comparer {
@@ -103,6 +104,9 @@ impl Comparer {
                 None | Some((Verdict::Wait, _)) => {}
                 Some((Verdict::Trust, false)) => self.set_doubt(hosted, None),
                 Some((Verdict::Trust, true)) => {
+                    if !self.skip_schema_ids(hosted, &image).await {
+                        continue;
+                    }
                     error!(partition = %hosted.id, "no other replica is known to have the records that this one may lack; serving the rest");
                     self.clear_suspect(hosted, None).await;
                 }
@@ -136,7 +140,8 @@ impl Comparer {
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
         let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
-        let new = OpenDoubt { since: Instant::now(), target: None, is_logged: false };
+        let new =
+            OpenDoubt { since: Instant::now(), target: None, is_logged: false, has_jumped: false };
         let open = self.open.entry(hosted.key()).or_insert(new);
         let trusted = peers.iter().flatten().filter(|peer| peer.is_trusted);
         open.target = trusted.map(|peer| peer.end).chain(open.target).min();
@@ -163,6 +168,18 @@ impl Comparer {
             );
         }
         Some((verdict, comparison.is_suspect))
+    }
+
+    /// Makes the leader epoch of the registry's topic jump, because its lost records may have had schema ids. Returns false if the
+    /// controller has not responded, so that the doubt must last for another round.
+    async fn skip_schema_ids(&mut self, hosted: &HostedPartition, image: &Image) -> bool {
+        let known = image.partition(&hosted.id.topic, hosted.id.partition);
+        let known = known.filter(|_| image.is_registry_topic(&hosted.id.topic));
+        let open = self.open.get_mut(&hosted.key()).filter(|open| !open.has_jumped);
+        let Some((known, open)) = known.zip(open) else { return true };
+        let jump = RaiseLeaderEpochs { partitions: vec![(hosted.key(), known.unused_epoch())] };
+        open.has_jumped = self.broker.controller.submit_within(jump, REQUEST_TIMEOUT).await.is_ok();
+        open.has_jumped
     }
 
     fn set_doubt(&mut self, hosted: &HostedPartition, doubt: Option<Doubt>) {

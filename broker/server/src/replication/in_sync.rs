@@ -57,8 +57,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let (now, image) = (broker.platform.clock.instant(), broker.image());
         let mut blocked = Vec::new();
         for hosted in candidates {
-            let is_internal = hosted.id.topic.is_internal();
-            let serves = |id, epoch| image.brokers().check_in_sync(id, epoch, is_internal).is_ok();
+            let is_own = image.is_own_topic(&hosted.id.topic);
+            let serves = |id, epoch| image.brokers().check_in_sync(id, epoch, is_own).is_ok();
             let proposal = hosted.lock_briefly().map(|mut held| {
                 let proposal = held.propose(now, lag_max, serves);
                 // Only the periodic check lets it rest, or each record of a busy partition would wake this task.

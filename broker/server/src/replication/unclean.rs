@@ -67,5 +67,6 @@ fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));
     first == Some(&broker.node_id)
+        && !image.is_registry_topic(&of.topic)
         && broker.partitions.resolve_topic(image, &of.topic).unclean_leader_election_enable
 }

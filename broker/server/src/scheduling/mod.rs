@@ -17,3 +17,4 @@ pub use self::fair_scheduler::{FairScheduler, Origin};
 pub(crate) use self::stored_state::StoredState;
 pub use self::tenant::{ANONYMOUS, Tenant};
 pub(crate) use self::unpacking::Unpacking;
+pub use self::work_queue::WorkQueue;

@@ -11,9 +11,9 @@ use super::Tenant;
 
 /// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however many jobs each of them has.
 #[derive(Debug)]
-pub(crate) struct WorkQueue {
-    /// The maximum number of jobs that run at once.
-    width: usize,
+pub struct WorkQueue {
+    /// The maximum number of a tenant's jobs that run at once.
+    share: usize,
     permits: Arc<Semaphore>,
     /// For each tenant with jobs, the permits to compete for `permits`.
     tenants: Mutex<BTreeMap<Tenant, Weak<Semaphore>>>,
@@ -29,12 +29,17 @@ impl WorkQueue {
 
     /// Creates a queue for jobs that wait for a device, of which `width` may run at once.
     pub(crate) fn with_width(workers: &Workers, width: usize) -> Self {
+        Self::with_shares(workers, width, width)
+    }
+
+    /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a tenant's long jobs make no other wait.
+    pub fn with_shares(workers: &Workers, width: usize, share: usize) -> Self {
         let permits = Arc::new(Semaphore::new(width));
-        Self { width, permits, tenants: Mutex::default(), workers: workers.clone() }
+        Self { share, permits, tenants: Mutex::default(), workers: workers.clone() }
     }
 
     /// Waits for a turn, and runs the job.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         tenant: &Tenant,
         job: impl FnOnce() -> T + Send + 'static,
@@ -53,7 +58,7 @@ impl WorkQueue {
     fn permits_of(&self, tenant: &Tenant) -> Arc<Semaphore> {
         let mut tenants = self.tenants.lock();
         tenants.get(tenant).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let permits = Arc::new(Semaphore::new(self.width));
+            let permits = Arc::new(Semaphore::new(self.share));
             tenants.retain(|_, permits| permits.strong_count() > 0);
             tenants.insert(tenant.clone(), Arc::downgrade(&permits));
             permits

@@ -80,6 +80,8 @@ choices! {
         Producers = "producers",
         /// The entries of the client list and of the verdict.
         Activity = "activity",
+        /// The schema registry's requests and responses, and the schemas that it parses for them.
+        Schemas = "schemas",
     }
 }
 

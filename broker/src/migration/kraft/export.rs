@@ -13,7 +13,8 @@ use config::{Grant, catalogue};
 use engine::controller::is_tiering_key;
 use engine::metadata::{
     AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION,
-    PartitionRecord, Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
+    PartitionRecord, Quota, QuotaEntity, QuotaKey, REGISTRY_VERSION, Record, ResourceKind,
+    ScramCredentialRecord,
 };
 use protocol::acl::Operation;
 use protocol::fields::{Float64, text};
@@ -66,6 +67,7 @@ const CONSEQUENCES: [(&str, &str); 6] = [
 const DELAYS_END: &str = "delayed delivery ends: Kafka delivers the waiting records at once";
 const GRANTS_END: &str = "the authorization of dead letters ends: Kafka writes them with its own permissions, so check the groups' settings";
 const UPLOADS_END: &str = "uploads end: Kafka neither reads nor deletes the objects in the store, and keeps all records on its disks";
+const REGISTRY_ENDS: &str = "the schema registry ends: start another one on the topic _schemas, and give its URL to the clients";
 /// The first level whose release has dead letters: 4.4-IV0.
 const DEAD_LETTER_LEVEL: i16 = 31;
 
@@ -164,6 +166,9 @@ impl Export {
             level,
             own_keys,
         };
+        export
+            .warnings
+            .extend((image.features().level(REGISTRY_VERSION) > 0).then_some(REGISTRY_ENDS));
         for record in image.to_records() {
             let converted = export.convert(record)?;
             export.records.extend(converted);

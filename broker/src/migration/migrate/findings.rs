@@ -74,6 +74,7 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
     findings.extend(old_formats(source, method));
     findings.extend(broker_settings(source));
     findings.extend(kerberos(source));
+    findings.extend(schemas(source));
     findings.extend(topic_settings(source, method));
     findings.extend(source.unchecked.iter().map(|(subject, error)| {
         let finding = Finding::new(Impact::Unchecked, *subject, error.to_string());
@@ -84,6 +85,11 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
     }));
     findings.sort_by_key(|finding| finding.impact);
     findings
+}
+
+fn schemas(source: &Source) -> Option<Finding> {
+    let detail = "a schema registry uses this topic. It can keep running, or Sapwood's own can take over with the same ids";
+    source.has_schemas().then(|| Finding::new(Impact::Note, "topic _schemas", detail))
 }
 
 fn adoption(source: &Source) -> Vec<Finding> {

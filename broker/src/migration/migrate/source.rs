@@ -13,6 +13,7 @@ use client::admin::{
 use client::cluster::{ClusterView, TopicSelection};
 use client::connection::Versions;
 use engine::metadata::METADATA_VERSION;
+use protocol::ids::TopicName;
 use protocol::{ApiKey, ErrorCode};
 
 /// The number of topics in a DescribeConfigs request. Brokers reject requests that are too large.
@@ -103,6 +104,11 @@ impl Source {
     /// Returns the level of `metadata.version`. Only clusters with KRaft have one, from Kafka 3.3 on.
     pub(super) fn metadata_level(&self) -> Option<i16> {
         Some(self.versions.level(METADATA_VERSION)).filter(|level| *level > 0)
+    }
+
+    /// Returns whether the cluster has the topic of a schema registry.
+    pub(super) fn has_schemas(&self) -> bool {
+        self.view.topics.keys().any(|name| name.as_str() == TopicName::SCHEMAS)
     }
 
     /// Returns whether the cluster stores its metadata in ZooKeeper.

@@ -42,14 +42,32 @@ impl Step {
 /// Returns the steps of a method, in order.
 pub(super) fn of(source: &Source, method: Method, endpoints: &Endpoints) -> Vec<Step> {
     match method {
-        Method::Adopt => adoption(endpoints),
+        Method::Adopt => adoption(source, endpoints),
         Method::Link => link(source, endpoints),
     }
 }
 
-fn adoption(endpoints: &Endpoints) -> Vec<Step> {
-    let login = if endpoints.is_secured { " --command-config admin.properties" } else { "" };
+/// Returns the steps that replace the source's schema registry, if it has one. `cluster` has the flags that reach Sapwood.
+fn registry(source: &Source, cluster: &str) -> Vec<Step> {
+    if !source.has_schemas() {
+        return Vec::new();
+    }
     vec![
+        Step::run(
+            "To replace your schema registry, set schema.registry.listener=:8081 on the brokers, stop that registry, and enable Sapwood's.",
+            format!("sapwood cluster config set schema.registry.enable=true {cluster}"),
+        ),
+        Step::run(
+            "Check the schemas, and point schema.registry.url of the clients at port 8081 of the brokers.",
+            format!("sapwood schema list {cluster}"),
+        ),
+    ]
+}
+
+fn adoption(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
+    let login = if endpoints.is_secured { " --command-config admin.properties" } else { "" };
+    let cluster = format!("-b {}{login}", endpoints.source);
+    let mut steps = vec![
         Step::run(
             "On each node, check the configuration and the disks. The only obstacle should be that Kafka is still running.",
             "sapwood server adopt --config server.properties --dry-run",
@@ -65,9 +83,11 @@ fn adoption(endpoints: &Endpoints) -> Vec<Step> {
         ),
         Step::run(
             "Check the cluster. To return to Kafka, see `sapwood server release --help`.",
-            format!("sapwood cluster health -b {}{login}", endpoints.source),
+            format!("sapwood cluster health {cluster}"),
         ),
-    ]
+    ];
+    steps.extend(registry(source, &cluster));
+    steps
 }
 
 fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
@@ -106,6 +126,8 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let must_stop = source.groups.iter().flatten().any(|it| it.is_share() || it.is_streams());
     let stop = "Stop the applications of share groups and streams groups. Members of share groups must use Kafka until then.";
     steps.extend(must_stop.then(|| Step::manual(stop)));
+    let stop_registry = "Stop the schema registry, because the switch refuses its group. Afterwards, restart it on Sapwood, or replace it.";
+    steps.extend(source.has_schemas().then(|| Step::manual(stop_registry)));
     steps.extend([
         Step::run("Check that no client still uses Kafka.", command("switch", " --dry-run")),
         Step::run(
@@ -116,6 +138,7 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let start = format!("Start the stopped applications with bootstrap.servers={target}.");
     steps.extend(must_stop.then(|| Step::manual(start)));
     steps.push(Step::run("When you no longer need Kafka, end the link.", command("finish", "")));
+    steps.extend(registry(source, &format!("-b {target}")));
     steps
 }
 

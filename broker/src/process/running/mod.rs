@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use config::{BrokerConfig, Settings};
+use console::RegistryPort;
 use platform::Platform;
 use platform::watch;
 use server::lifecycle::StartError;
@@ -11,7 +12,7 @@ use server::lifecycle::{Node, OpenedNode};
 use tokio::task::JoinHandle;
 use tracing::info;
 
-use super::monitoring;
+use super::{monitoring, registry_port};
 use crate::zookeeper;
 
 /// A broker that serves clients.
@@ -20,7 +21,8 @@ pub struct Running {
     node: Node,
     addresses: Vec<(String, SocketAddr)>,
     http_address: Option<SocketAddr>,
-    /// The HTTP port is served until this is dropped.
+    registry_address: Option<SocketAddr>,
+    /// The HTTP ports are served until this is dropped.
     shutdown: watch::Sender<bool>,
     listeners: Vec<JoinHandle<()>>,
     /// Other controllers are served until this node's controller has stopped.
@@ -39,6 +41,7 @@ impl Running {
         let zookeeper = bind_zookeeper(&config).await?;
         let shutdown = watch::Sender::new(false);
         let (console, http_address) = monitoring::serve_console(&config, &shutdown).await?;
+        let registry_port = registry_port::bind(&config, &bound, &shutdown).await?;
         let is_for_controllers = |bound: &Bound| bound.listener.for_controllers;
         let (for_controllers, bound): (Vec<_>, Vec<_>) =
             bound.into_iter().partition(is_for_controllers);
@@ -54,12 +57,25 @@ impl Running {
         let node = node.join(endpoints(&bound)).await?;
         // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
         console.opened(&node.broker, &node.tasks);
+        registry::install(&node.broker);
         node.enter().await;
+        if let Some(port) = &registry_port {
+            port.open_to(&node.broker);
+        }
+        let registry_address = registry_port.as_ref().map(RegistryPort::address);
         let mut listeners = serve_clients(&node, bound, &shutdown);
         listeners.extend(zookeeper.map(|port| port.serve(&node, shutdown.subscribe())));
         info!(node_id = node.broker.node_id().get(), cluster_id = %node.broker.cluster_id(), http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
         let for_controllers = last;
-        Ok(Self { node, addresses, http_address, shutdown, listeners, for_controllers })
+        Ok(Self {
+            node,
+            addresses,
+            http_address,
+            registry_address,
+            shutdown,
+            listeners,
+            for_controllers,
+        })
     }
 
     /// Returns the address of the first listener, for display to the user.
@@ -77,6 +93,11 @@ impl Running {
     /// Returns the address of the HTTP port, if there is one.
     pub(super) fn http_address(&self) -> Option<SocketAddr> {
         self.http_address
+    }
+
+    /// Returns the address of the schema registry's port, if there is one.
+    pub(super) fn registry_address(&self) -> Option<SocketAddr> {
+        self.registry_address
     }
 
     /// Returns the memory of the machine or container, in bytes.

@@ -24,6 +24,7 @@ mod link;
 pub(crate) mod placement;
 mod profile;
 mod quota;
+mod schema;
 mod top;
 pub(crate) mod topic;
 mod txn;
@@ -48,6 +49,9 @@ pub enum Commands {
     /// List, describe, configure, rewind and delete groups
     #[command(subcommand)]
     Group(group::Group),
+    /// Register, check, compare and import the schemas of records
+    #[command(subcommand)]
+    Schema(schema::Schema),
     /// List the clients, with their traffic, their throttle times and their errors
     #[command(subcommand)]
     Client(client::Client),
@@ -87,6 +91,7 @@ impl Commands {
         match self {
             Self::Topic(topic) => topic.run(out).await,
             Self::Group(group) => group.run(out).await,
+            Self::Schema(schema) => schema.run(out).await,
             Self::Client(client) => client.run(out).await,
             Self::Top(top) => top.run(out).await,
             Self::Txn(txn) => txn.run(out).await,
@@ -142,6 +147,12 @@ mod tests {
             "topic consume a -o @-1h -p 0,2 -J",
             "topic consume a -g g --offset start --read-committed",
             "topic delete a -y",
+            "topic produce a --schema --key-schema ids:2 --message Order",
+            "schema register s f --type protobuf --reference a.proto=a:1 --reference b=:.c:b",
+            "schema check",
+            "schema check s:latest f -o json --registry http://h:1",
+            "schema config s --compatibility full --mode readonly",
+            "schema import --from http://h:1 --follow --interval 1s",
             "group list -o name",
             "group describe g h --brokers h:1",
         ] {
@@ -154,6 +165,11 @@ mod tests {
             "topic consume a -o nowhere",
             "topic consume a -g g -p 1",
             "topic produce a --acks 2",
+            "topic produce a --message Order",
+            "schema get",
+            "schema check s",
+            "schema check s f --accept-losses",
+            "schema config --mode closed",
             "topic list -o xml",
             "topic list --timeout soon",
         ] {

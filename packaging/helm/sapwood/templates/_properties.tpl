@@ -51,6 +51,10 @@ listeners={{ join "," $listeners }}
 advertised.listeners={{ join "," $advertised }}
 listener.security.protocol.map=INTERNAL:{{ $nodes }},CONTROLLER:{{ $nodes }},CLIENT:{{ $clients }},EXTERNAL:{{ $clients }}
 http.listener={{ if $isSecured }}https://{{ end }}0.0.0.0:9644
+{{- if .Values.schemaRegistry.enabled }}
+schema.registry.enable=true
+schema.registry.listener={{ if $isSecured }}https://{{ end }}0.0.0.0:8081
+{{- end }}
 log.dirs=/var/lib/sapwood/data
 {{- if $isSecured }}
 ssl.keystore.location=/etc/sapwood/tls/tls.crt

@@ -104,6 +104,9 @@ spec:
             - {name: external, containerPort: 9094}
             {{- end }}
             - {name: http, containerPort: 9644}
+            {{- if .Values.schemaRegistry.enabled }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           startupProbe:
             httpGet: {path: /startupz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
@@ -165,6 +168,9 @@ spec:
   ports:
     - {name: client, port: 9092}
     - {name: http, port: 9644}
+    {{- if .Values.schemaRegistry.enabled }}
+    - {name: registry, port: 8081}
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

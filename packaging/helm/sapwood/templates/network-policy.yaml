@@ -13,7 +13,7 @@ spec:
   ingress:
     # The pods of this release reach all ports. No other pod reaches the internal and the controller listener.
     - from: [{podSelector: {matchLabels: {{ toJson $release }}}}]
-    - ports: [{port: 9092}]
+    - ports: [{port: 9092}{{ if .Values.schemaRegistry.enabled }}, {port: 8081}{{ end }}]
       from: {{ .Values.networkPolicy.clientsFrom | default $default | toJson }}
     - ports: [{port: 9644}]
       from: {{ .Values.networkPolicy.httpFrom | default $default | toJson }}

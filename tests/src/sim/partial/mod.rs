@@ -9,6 +9,7 @@ mod damage;
 mod full;
 mod histories;
 mod losses;
+mod registry;
 mod sickness;
 mod stage;
 mod tiered_features;
@@ -47,6 +48,8 @@ pub enum PartialFailure {
     TieredFeatures,
     /// Backups are taken under faults, and a second cluster is restored from one.
     Backups,
+    /// Clients register and delete schemas while the brokers fail.
+    Registry,
 }
 
 impl PartialFailure {
@@ -63,6 +66,7 @@ impl PartialFailure {
             Self::Tiers => tiers::CASES,
             Self::TieredFeatures => tiered_features::CASES.len(),
             Self::Backups => backups::CASES.len(),
+            Self::Registry => registry::CASES,
         };
         cases as u64
     }
@@ -77,6 +81,7 @@ impl PartialFailure {
             Self::SickNode => "healthy replicas serve while a fault lasts",
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
+            Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
@@ -100,6 +105,7 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             }
             PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
             PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
+            PartialFailure::Registry => Box::pin(registry::run(&mut stage, case)).await,
             PartialFailure::TieredFeatures => {
                 Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
             }

@@ -9,6 +9,7 @@ mod link;
 mod losses;
 mod pipelines;
 mod queues;
+mod registry;
 mod tiers;
 
 /// The environment variable with the number of the active fault.
@@ -41,6 +42,8 @@ pub enum By {
     TieredFeatures,
     /// Backups, restores, and two clusters in one bucket.
     Backups,
+    /// The schema registry.
+    Registry,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -87,6 +90,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         journal::FAULTS_OF_COPIES,
         losses::FAULTS,
         tiers::FAULTS,
+        registry::FAULTS,
     ]
     .into_iter()
     .flatten()

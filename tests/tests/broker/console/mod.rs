@@ -8,6 +8,7 @@ mod overview;
 mod queues;
 mod records;
 mod rights;
+mod schemas;
 mod secured;
 mod viewer;
 mod visitor;

@@ -91,7 +91,7 @@ async fn a_sent_record_can_be_shown_in_every_format() {
     let page =
         visitor.sees(&format!("/topics/t/records?schema={}", escape(schema)), "\"name\" : \"ada\"");
     assert!(page.contains("not Avro: "), "{page}");
-    visitor.sees("/topics/t/records?schema=7", "A part of the schema has no \"type\".");
+    visitor.sees("/topics/t/records?schema=7", "The writer schema is not valid: ");
     assert_eq!(visitor.get("/topics/t/records/0/3").status, 404);
 }
 

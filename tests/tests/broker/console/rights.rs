@@ -41,10 +41,10 @@ pub(super) fn listen_everywhere(properties: &mut Properties) {
 }
 
 /// A broker with ACLs and an audit log. Clients of its first listener may do everything.
-struct Secured {
-    broker: Sapwood,
+pub(super) struct Secured {
+    pub(super) broker: Sapwood,
     sasl: SocketAddr,
-    console: Visitor,
+    pub(super) console: Visitor,
     dir: tempfile::TempDir,
 }
 
@@ -53,7 +53,7 @@ impl Secured {
         Self::start_with(|_| ())
     }
 
-    fn start_with(configure: impl Fn(&mut Properties)) -> Self {
+    pub(super) fn start_with(configure: impl Fn(&mut Properties)) -> Self {
         let (console, dir) = (Visitor::of_free_port(), tempfile::tempdir().expect("a directory"));
         let mut sasl = None;
         let broker = Sapwood::start_with(|properties| {
@@ -71,7 +71,7 @@ impl Secured {
         Self { broker: broker.expect("a broker"), sasl: sasl.expect("a listener"), console, dir }
     }
 
-    fn run(&self, command: &str) {
+    pub(super) fn run(&self, command: &str) {
         let address = self.broker.address().to_string();
         let arguments: Vec<&str> = ["-b", &address].into_iter().chain(command.split(' ')).collect();
         let output = CmdOutput::by_sapwood(&arguments).expect("sapwood runs");
@@ -189,6 +189,7 @@ fn a_user_who_may_only_read_a_topic_searches_it_and_learns_nothing_else() {
     }
     assert_eq!(ada.post("/topics/logs/delete", "", &[("confirm", "logs")]).status, 403);
     assert_eq!(ada.get("/records.js").status, 200);
+    assert!(!ada.sees("/schemas", "not enabled").contains("Brokers"));
 }
 
 fn forged_forms_are_refused(root: &Visitor, other_token: &str) {

@@ -16,7 +16,7 @@ fn event(topic: &TopicName, n: i32, second: i64) -> Record {
 }
 
 /// Streams a search to its end. Returns its last line, and the numbers in its last rows.
-fn streamed(visitor: &Visitor, query: &str) -> (Value, Vec<i32>) {
+pub(super) fn streamed(visitor: &Visitor, query: &str) -> (Value, Vec<i32>) {
     let complete = || {
         let body = visitor.get(&format!("/topics/t/search?columns=message&{query}")).body;
         let lines: Vec<Value> = body.lines().flat_map(serde_json::from_str).collect();

@@ -102,6 +102,8 @@ fn each_extension_is_refused_without_its_permission_and_is_counted_under_its_own
             | ApiKey::ListDeletedTopics
             | ApiKey::PurgeDeletedTopics
             | ApiKey::PredictTrim => 0,
+            // Its refusals are HTTP statuses in the content.
+            ApiKey::CallRegistry => 0,
             ApiKey::DescribeQueues => ErrorCode::GroupAuthorizationFailed.code(),
             _ => ErrorCode::ClusterAuthorizationFailed.code(),
         };

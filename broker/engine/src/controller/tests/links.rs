@@ -232,6 +232,22 @@ fn the_copies_of_a_finished_link_get_a_new_leader_epoch() {
 }
 
 #[test]
+fn the_epoch_of_the_schemas_jumps_only_if_their_link_is_finished_without_a_switch() {
+    for is_switched in [false, true] {
+        let mut harness = with_link();
+        let name = TopicName::new(TopicName::SCHEMAS).expect("a valid topic name");
+        copy(&mut harness, SourceTopic { name, ..orders(1, &[]) });
+        if is_switched {
+            for state in [LinkState::Joined, LinkState::Switching, LinkState::Switched] {
+                go(&mut harness, state).expect("a legal change");
+            }
+        }
+        harness.call(FinishLink { link: version(&harness) }).expect("finished");
+        assert_eq!(harness.partition(TopicName::SCHEMAS, 0).epoch_jumps(), i32::from(!is_switched));
+    }
+}
+
+#[test]
 fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));

@@ -8,6 +8,7 @@ mod links;
 mod lists;
 mod partitions;
 mod remote;
+mod schemas;
 mod topics;
 mod uploads;
 

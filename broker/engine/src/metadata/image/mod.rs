@@ -23,6 +23,7 @@ mod links;
 mod producer_ids;
 mod quotas;
 mod remote;
+mod schemas;
 mod tokens;
 mod topics;
 mod trash;

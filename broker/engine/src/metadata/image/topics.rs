@@ -246,7 +246,18 @@ impl Partition {
 
     /// Returns a leader epoch above all that metadata which is lost may have assigned.
     pub fn unused_epoch(&self) -> LeaderEpoch {
-        LeaderEpoch(self.leader_epoch.get().saturating_add(LEADER_EPOCHS_SKIPPED))
+        self.epoch_after_jumps(1)
+    }
+
+    /// Returns the leader epoch after a number of jumps to an [unused](Self::unused_epoch) one.
+    pub fn epoch_after_jumps(&self, jumps: u8) -> LeaderEpoch {
+        let skipped = LEADER_EPOCHS_SKIPPED * i32::from(jumps);
+        LeaderEpoch(self.leader_epoch.get().saturating_add(skipped))
+    }
+
+    /// Returns how often the leader epoch has jumped to an [unused](Self::unused_epoch) one. Enough ordinary elections count as a jump too.
+    pub fn epoch_jumps(&self) -> i32 {
+        self.leader_epoch.get() / LEADER_EPOCHS_SKIPPED
     }
 
     /// Returns a record that only bumps the partition epoch. Callers override the fields that they change.

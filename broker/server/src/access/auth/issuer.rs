@@ -34,9 +34,11 @@ pub struct Issuer {
 
 /// The user that a token identifies, and its expiry time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Bearer {
-    pub(super) user: String,
-    pub(super) until: TimestampMs,
+pub struct Bearer {
+    /// The name of the user.
+    pub user: String,
+    /// The time at which the token expires.
+    pub until: TimestampMs,
 }
 
 impl Issuer {
@@ -58,7 +60,7 @@ impl Issuer {
     }
 
     /// Validates a token (RFC 7519). Returns its user and expiry time, or the reason for rejecting it.
-    pub(super) fn check(&self, token: &str) -> Result<Bearer, String> {
+    pub fn check(&self, token: &str) -> Result<Bearer, String> {
         let header = decode_header(token).map_err(|error| error.to_string())?;
         if !ALGORITHMS.contains(&header.alg) {
             return Err(format!("unsupported signature algorithm {:?}", header.alg));

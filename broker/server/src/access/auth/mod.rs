@@ -30,7 +30,7 @@ use protocol::sasl::Mechanism;
 use protocol::sasl::scram::{Keys, ScramHash};
 
 pub use authorizer::{Authorizer, Requester};
-pub use issuer::Issuer;
+pub use issuer::{Bearer, Issuer};
 pub use listener_auth::ListenerAuth;
 pub use session::Session;
 pub use step::LoginContext;

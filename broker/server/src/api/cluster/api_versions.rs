@@ -9,7 +9,7 @@
 //! The web console adds a tagged field with which a super user's connection continues as another user
 //! (docs/decisions/console-acts-as-the-user.md).
 
-use engine::metadata::{KNOWN_FEATURES, LINK_VERSION, REMOTE_VERSION, STORAGE_VERSION};
+use engine::metadata::{KNOWN_FEATURES, STORAGE_VERSION};
 use protocol::ApiKey;
 use protocol::ids::NodeId;
 use protocol::impersonation::Impersonation;
@@ -93,8 +93,7 @@ fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
 fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
     let image = controller.image();
     let is_listed = |name: &str| {
-        name != LINK_VERSION
-            && name != REMOTE_VERSION
+        !KNOWN_FEATURES.iter().any(|known| known.name == name && known.is_on_demand())
             && (name != STORAGE_VERSION || image.features().level(name) == 0)
     };
     let supported = KNOWN_FEATURES.iter().filter(|known| is_listed(&known.name)).map(|known| {

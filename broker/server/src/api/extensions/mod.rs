@@ -2,6 +2,8 @@
 //!
 //! Each file implements [`Handler`], which makes its request an [`Api`]. So it passes the same pipeline as Kafka's requests.
 
+mod append_schema_log;
+mod call_registry;
 mod change_link;
 mod claim_backups;
 mod coordinate_switch;
@@ -25,6 +27,7 @@ mod predict_trim;
 mod probe_store;
 mod purge_deleted_topics;
 mod query_console;
+mod read_schema_log;
 mod sender;
 mod take_backup;
 mod trim_to_budget;
@@ -99,8 +102,8 @@ impl<E: Handler> Api for E {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<Reply<E>> {
         let client = call.peer.client(call.client_id(), Interface::Api(E::API));
-        let from =
-            Sender { broker: Arc::clone(call.broker), client, permissions: call.permissions };
+        let (broker, tenant) = (Arc::clone(call.broker), call.peer.tenant());
+        let from = Sender { broker, client, tenant, permissions: call.permissions };
         let reply = async move {
             match Handler::handle(request, from).await {
                 Ok(content) => Reply { content: Some(content), ..Reply::default() },

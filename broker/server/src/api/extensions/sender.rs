@@ -6,11 +6,13 @@ use super::prelude::*;
 use crate::Broker;
 use crate::access::audit::Client;
 use crate::access::permissions::Permissions;
+use crate::scheduling::Tenant;
 
 /// The sender of a request, and the broker that it has reached.
 pub(super) struct Sender {
     pub(super) broker: Arc<Broker>,
     pub(super) client: Client,
+    pub(super) tenant: Tenant,
     pub(super) permissions: Permissions,
 }
 

@@ -138,6 +138,20 @@ impl Broker {
         with_min_isr(topic, queues.state_topic_min_isr.into())
     }
 
+    /// Returns the topic of the schema registry. It has as many replicas as the committed offsets, and one of three may fail.
+    pub(crate) fn schemas_topic(&self) -> NewTopic {
+        let groups = &self.config().groups;
+        let mut topic = self.coordinators_topic(
+            TopicName::SCHEMAS,
+            1,
+            groups.offsets_topic_replication_factor,
+            groups.offsets_topic_segment_bytes,
+        );
+        topic.configs.push(set("unclean.leader.election.enable", "false"));
+        let min_isr = if topic.replication_factor >= 3 { 2 } else { 1 };
+        with_min_isr(topic, min_isr)
+    }
+
     fn coordinators_topic(
         &self,
         name: &str,

@@ -9,7 +9,8 @@ use client::cluster::TopicSelection;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use engine::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
 use protocol::Isolation;
-use protocol::ids::{Offset, TopicPartition};
+use protocol::extension::REGISTRY_GROUP;
+use protocol::ids::{Offset, TopicName, TopicPartition};
 use protocol::link::CoordinateSwitch;
 
 use super::groups::{movable_groups, transactions};
@@ -136,7 +137,7 @@ impl Scope {
     pub(in crate::link) async fn direct_members(&self) -> Result<Vec<DirectMember>, Error> {
         let mut found = Vec::new();
         for group in movable_groups(&self.there, &self.source).await? {
-            if self.is_affected(&group) {
+            if self.is_affected(&group) || self.is_rival_registry(&group) {
                 let direct = group.members.into_iter().filter(|member| !is_relayed(member));
                 found.extend(direct.map(|GroupMember { client_id, host, .. }| DirectMember {
                     group: group.group.clone(),
@@ -146,6 +147,13 @@ impl Scope {
             }
         }
         Ok(found)
+    }
+
+    /// Returns whether a group belongs to another schema registry, which could assign the same ids as ours after the switch.
+    fn is_rival_registry(&self, group: &GroupDescription) -> bool {
+        group.group == REGISTRY_GROUP
+            && self.broker.config().schemas.enable
+            && self.topics.iter().any(|(topic, _)| *topic.name == *TopicName::SCHEMAS)
     }
 
     /// Returns whether a group reads one of the topics, or would be split in two when its coordinator moves.

@@ -5,6 +5,6 @@
 
 pub(crate) mod conditions;
 pub(crate) mod read_checks;
-pub(super) mod repair;
+pub(crate) mod repair;
 mod round;
 pub(super) mod scrubber;

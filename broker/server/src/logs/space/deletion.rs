@@ -42,7 +42,7 @@ impl Partitions {
             retention_bytes: set(config.retention_bytes),
             budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_own()),
             min_ms: set(config.retention_min_ms).filter(|_| !is_own()),
-            tail: tail(config).filter(|_| !name.is_internal()),
+            tail: tail(config).filter(|_| !self.image().is_own_topic(name)),
         }
     }
 

@@ -159,7 +159,7 @@ impl FlushQueue {
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
         let turn = match image.quotas().prefixes_of(topic).next() {
-            _ if topic.is_internal() => Turn::First,
+            _ if image.is_own_topic(topic) => Turn::First,
             Some(prefix) => Turn::Of(prefix.clone()),
             None => Turn::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
         };

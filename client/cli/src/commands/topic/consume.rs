@@ -14,6 +14,7 @@ use client::record_json;
 use client::untrusted::command_line;
 use protocol::ids::{Offset, TopicPartition};
 
+use super::decoding::Decoding;
 use super::remaining::{Ends, Group, Remaining, ends};
 use super::selection::chosen;
 use super::stall::Stall;
@@ -64,6 +65,9 @@ pub struct Consume {
     /// Print each record as JSON over several lines, with JSON values expanded
     #[arg(long, conflicts_with_all = ["format", "json"])]
     pretty: bool,
+    /// Keep the bytes of keys and values that have a schema, instead of decoding them to JSON
+    #[arg(long)]
+    raw: bool,
     /// Skip records of open and aborted transactions
     #[arg(long)]
     read_committed: bool,
@@ -106,7 +110,8 @@ impl Consume {
             consumer.assign(wanted.iter().cloned());
             self.seek(&mut consumer, &wanted, &extents);
         }
-        let read = self.read(&mut consumer, &format, remaining, out).await;
+        let decoding = if self.raw { Decoding::none() } else { Decoding::of(admin.cluster()) };
+        let read = self.read(&mut consumer, decoding, &format, remaining, out).await;
         let closed = consumer.close().await;
         read?;
         Ok(closed?)
@@ -115,6 +120,7 @@ impl Consume {
     async fn read(
         &self,
         consumer: &mut Consumer,
+        mut decoding: Decoding,
         format: &Format,
         mut remaining: Remaining,
         out: &mut (dyn Write + Send),
@@ -130,7 +136,15 @@ impl Consume {
                 _ = signals.next() => return Ok(()),
                 () = &mut pipe_closed => return Ok(()),
             };
-            match self.print_all(&records, &matches, format, &mut remaining, out) {
+            tokio::select! {
+                biased;
+                () = decoding.prepare(&records) => {}
+                _ = signals.next() => {
+                    put_back(consumer, &records);
+                    return Ok(());
+                }
+            }
+            match self.print_all(&records, &mut decoding, &matches, format, &mut remaining, out) {
                 Ok(skipped) => put_back(consumer, skipped),
                 Err(error) => {
                     // There is no way to know how much of the output was written.
@@ -154,6 +168,7 @@ impl Consume {
     fn print_all<'a>(
         &self,
         records: &'a [Record],
+        decoding: &mut Decoding,
         matches: impl Fn(&Record) -> bool,
         format: &Format,
         remaining: &mut Remaining,
@@ -163,7 +178,11 @@ impl Consume {
         for record in records {
             if remaining.count == 0 || remaining.is_beyond_end(record) {
                 skipped.push(record);
-            } else if matches(record) {
+                continue;
+            }
+            let decoded = decoding.decode(record);
+            let record = decoded.as_ref().unwrap_or(record);
+            if matches(record) {
                 let printed = self.num.unwrap_or(u64::MAX) - remaining.count;
                 self.print(record, printed, format, out)?;
                 remaining.count -= 1;

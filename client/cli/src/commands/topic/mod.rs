@@ -7,6 +7,7 @@ mod candidates;
 mod config;
 mod consume;
 mod create;
+mod decoding;
 pub(super) mod delete;
 pub(super) mod deleted;
 mod describe;

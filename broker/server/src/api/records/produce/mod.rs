@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use engine::controller::check_not_registry_topic;
 use engine::machine::MarkerCursor;
 use engine::metadata::{QuotaKey, TopicRef};
 use engine::partition::Silence;
@@ -238,6 +239,9 @@ impl ProduceContext {
         let missing = || self.why_missing(reference, index);
         let topic = topic.ok_or_else(missing)?;
         self.writer.check(&topic.name)?;
+        if *topic.name == *TopicName::SCHEMAS {
+            self.check_schemas_writable()?;
+        }
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
         let unpacking = self.broker.records.unpacking;
         let rules = produce_rules(&topic.config(), self.version, self.broker.date(), unpacking);
@@ -248,6 +252,14 @@ impl ProduceContext {
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         Ok(Accepted { hosted, records, verified_at: None })
+    }
+
+    /// Refuses records for the registry's topic, with Kafka's error for internal topics.
+    fn check_schemas_writable(&self) -> Result<(), Refused> {
+        let image = self.broker.image();
+        check_not_registry_topic(TopicName::SCHEMAS, "write records", &image).map_err(|refusal| {
+            Refused { message: Some(refusal.message), ..ErrorCode::InvalidTopicException.into() }
+        })
     }
 
     fn why_missing(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {

@@ -1,6 +1,7 @@
 //! `sapwood topic produce`: writes each line of standard input, or of a file, as a record.
 
 pub(super) mod deliveries;
+mod encoding;
 mod input_format;
 
 use std::io::Write;
@@ -23,6 +24,7 @@ use crate::output::counted;
 use crate::progress::Progress;
 use crate::terminal::note;
 use deliveries::Deliveries;
+use encoding::{Encoders, SchemaArgs};
 use input_format::InputFormat;
 
 /// The arguments.
@@ -71,6 +73,8 @@ pub struct Produce {
     #[arg(short, long)]
     verbose: bool,
     #[command(flatten)]
+    schemas: SchemaArgs,
+    #[command(flatten)]
     brokers: BrokerArgs,
 }
 
@@ -80,6 +84,7 @@ impl Produce {
         let delimiter = self.key_delimiter.as_deref().map(escape::unescape).transpose()?;
         let format = self.input_format()?;
         let cluster = self.brokers.cluster()?;
+        let encoders = Box::pin(self.schemas.encoders(&cluster, &self.topic)).await?;
         if let Err(error) = cluster.require_or_create(&template.topic).await {
             return Err(with_nearest(&cluster, &self.topic, error).await);
         }
@@ -96,6 +101,7 @@ impl Produce {
             delimiter: delimiter.as_deref(),
             is_json: self.json,
             template: &template,
+            encoders: &encoders,
         };
         let mut signals = Signals::new();
         let (sent, ended) = tokio::select! {
@@ -137,6 +143,7 @@ impl Produce {
         let end = input.format.end();
         let mut chunks = lines::chunks(self.file.as_deref(), end)?;
         let mut progress = Progress::over(self.file.as_deref());
+        let mut line = 0;
         loop {
             let chunk = tokio::select! {
                 chunk = chunks.recv() => chunk,
@@ -150,7 +157,9 @@ impl Produce {
             let Some(chunk) = chunk else { return Ok(()) };
             for text in chunk? {
                 progress.advance(text.len() + end.len());
+                line += 1;
                 let record = self.with_tombstone(input.record(text)?);
+                let record = input.encoders.encode(record, line)?;
                 deliveries.add(producer.send(record).await?, out).await?;
             }
             deliveries.settle_ready(out)?;
@@ -222,6 +231,7 @@ struct Input<'a> {
     is_json: bool,
     /// The properties that all records share.
     template: &'a Record,
+    encoders: &'a Encoders,
 }
 
 impl Input<'_> {

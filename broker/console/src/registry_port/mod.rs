@@ -1,0 +1,184 @@
+//! The HTTP port of the schema registry. It turns each request into a [`CallRegistry`], and passes it to this process's broker, or to a
+//! cluster if the process is only a proxy. The crate `registry` routes, authorizes and answers it.
+
+mod body;
+mod hosts;
+mod local;
+mod media_type;
+mod proxy;
+mod refusal;
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::{Extension, Request, State};
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use client::ClusterOptions;
+use config::{BrokerConfig, HostPort};
+use platform::watch;
+use protocol::extension::{CallRegistry, RegistryReply};
+use server::Broker;
+use server::access::auth::Issuer;
+use server::net::port::Port;
+use server::net::tls::ServerTls;
+
+use self::hosts::Hosts;
+use self::local::Local;
+use self::proxy::Proxy;
+use self::refusal::Refusal;
+use super::guard::{Visitor, is_cross_site};
+use super::site::{Limits, Site};
+
+/// Each producer and consumer keeps a connection. The pools of common clients give up an idle one before this port does.
+const LIMITS: Limits =
+    Limits { connections: 1_024, buffer_bytes: 64 << 10, head_wait: Duration::from_secs(120) };
+
+/// A port that serves the registry's API. It responds with 503 until it is opened.
+#[derive(Debug)]
+pub struct RegistryPort {
+    address: SocketAddr,
+    door: Arc<Door>,
+}
+
+/// The state that all requests of the port share.
+#[derive(Debug)]
+struct Door {
+    hosts: Hosts,
+    backend: Backend,
+}
+
+/// The destination of requests.
+#[derive(Debug)]
+enum Backend {
+    Local(Local),
+    Proxy(Box<Proxy>),
+}
+
+impl RegistryPort {
+    /// Serves the registry of a broker that is starting. `issuers` are those whose tokens its listeners accept.
+    pub async fn of_broker(
+        address: &HostPort,
+        config: &BrokerConfig,
+        tls: Option<Arc<ServerTls>>,
+        issuers: Vec<Arc<Issuer>>,
+        stopping: watch::Receiver<bool>,
+    ) -> io::Result<Self> {
+        let port = Port::bind("schema.registry.listener", address).await?;
+        let local = Local::new(config, address, port.address, issuers);
+        let hosts = match local.requires_login() {
+            // A browser does not send the password of one site to another.
+            true => Hosts::All,
+            false => Hosts::of_broker(config, address, port.address),
+        };
+        let broker = Arc::clone(&local.broker);
+        let door = Door { hosts, backend: Backend::Local(local) };
+        Ok(Self::serve(port, tls, door, broker, stopping))
+    }
+
+    /// Serves the registry of another process's cluster, without logins. `names` are further host names of the port.
+    pub async fn of_cluster(
+        address: &HostPort,
+        names: Vec<String>,
+        cluster: ClusterOptions,
+        stopping: watch::Receiver<bool>,
+    ) -> io::Result<Self> {
+        let port = Port::bind("SCHEMA_REGISTRY_LISTENERS", address).await?;
+        let hosts = Hosts::new(names, address, port.address);
+        let door = Door { hosts, backend: Backend::Proxy(Box::new(Proxy::new(cluster))) };
+        Ok(Self::serve(port, None, door, Arc::default(), stopping))
+    }
+
+    fn serve(
+        port: Port,
+        tls: Option<Arc<ServerTls>>,
+        door: Door,
+        broker: Arc<OnceLock<Arc<Broker>>>,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        let (address, door) = (port.address, Arc::new(door));
+        let router = Router::new().fallback(respond).with_state(Arc::clone(&door));
+        Site { router, limits: LIMITS, broker, stopping }.serve(port, tls);
+        Self { address, door }
+    }
+
+    /// Returns the address of the port.
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Lets the port of a broker pass requests to that broker.
+    pub fn open_to(&self, broker: &Arc<Broker>) {
+        if let Backend::Local(local) = &self.door.backend {
+            local.broker.get_or_init(|| Arc::clone(broker));
+        }
+    }
+
+    /// Lets the port of a cluster forward requests.
+    pub fn open(&self) {
+        if let Backend::Proxy(proxy) = &self.door.backend {
+            proxy.open();
+        }
+    }
+}
+
+async fn respond(
+    State(door): State<Arc<Door>>,
+    Extension(from): Extension<Arc<Visitor>>,
+    request: Request,
+) -> Response {
+    let accepted = media_type::accepted(request.headers());
+    let reply = match accepted {
+        Some(_) => door.answer(&from, request).await,
+        None => Err(Refusal::NotAcceptable),
+    };
+    response(reply.unwrap_or_else(Refusal::into_reply), accepted.unwrap_or(media_type::DEFAULT))
+}
+
+impl Door {
+    async fn answer(&self, from: &Visitor, request: Request) -> Result<RegistryReply, Refusal> {
+        let (method, headers) = (request.method(), request.headers());
+        if !self.hosts.serves(headers) {
+            return Err(Refusal::UnknownHost);
+        }
+        // Another site can cause a read too, but the browser does not show it the response.
+        if !method.is_safe() && is_cross_site(headers) {
+            return Err(Refusal::CrossSite);
+        }
+        if [Method::POST, Method::PUT].contains(method) && !media_type::is_readable(headers) {
+            return Err(Refusal::UnsupportedMediaType);
+        }
+        match &self.backend {
+            Backend::Local(local) => local.answer(from, request).await,
+            Backend::Proxy(proxy) => proxy.answer(from, request).await,
+        }
+    }
+}
+
+/// Reads a request. `reserve` is told the size of its body before that grows, and may refuse.
+async fn read_call(
+    request: Request,
+    reserve: impl FnMut(usize) -> bool,
+) -> Result<CallRegistry, Refusal> {
+    let (head, body) = request.into_parts();
+    // The response to HEAD loses its body on the way out.
+    let method = if head.method == Method::HEAD { Method::GET } else { head.method };
+    let target = head.uri.path_and_query().map_or("/", |target| target.as_str()).to_owned();
+    let body = body::read(body, reserve).await?;
+    Ok(CallRegistry { method: method.to_string(), target, body })
+}
+
+fn response(reply: RegistryReply, media_type: &'static str) -> Response {
+    let status = u16::try_from(reply.status).ok().and_then(|code| StatusCode::from_u16(code).ok());
+    let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    let headers = [
+        (header::CONTENT_TYPE, HeaderValue::from_static(media_type)),
+        (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+    ];
+    let challenge = (status == StatusCode::UNAUTHORIZED)
+        .then_some([(header::WWW_AUTHENTICATE, "Basic realm=\"sapwood\", charset=\"UTF-8\"")]);
+    (status, headers, challenge, reply.body).into_response()
+}

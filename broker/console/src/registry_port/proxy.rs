@@ -1,0 +1,65 @@
+//! Forwards requests to a cluster, with the proxy's own credentials.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+
+use axum::extract::Request;
+use client::admin::Admin;
+use client::{Cluster, ClusterOptions};
+use parking_lot::Mutex;
+use protocol::extension::{CallRegistry, RegistryReply};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::read_call;
+use super::refusal::Refusal;
+use crate::guard::Visitor;
+
+/// The maximum number of requests that are forwarded at once.
+const FORWARDED_MAX: usize = 32;
+
+/// The clients of a cluster. Each request has one to itself, because a broker answers the requests of a connection in order.
+#[derive(Debug)]
+pub(super) struct Proxy {
+    options: ClusterOptions,
+    idle: Mutex<Vec<Admin>>,
+    permits: Semaphore,
+    is_open: AtomicBool,
+}
+
+impl Proxy {
+    pub(super) fn new(options: ClusterOptions) -> Self {
+        let permits = Semaphore::new(FORWARDED_MAX);
+        Self { options, idle: Mutex::default(), permits, is_open: AtomicBool::new(false) }
+    }
+
+    pub(super) fn open(&self) {
+        self.is_open.store(true, Relaxed);
+    }
+
+    pub(super) async fn answer(
+        &self,
+        from: &Visitor,
+        request: Request,
+    ) -> Result<RegistryReply, Refusal> {
+        if !self.is_open.load(Relaxed) {
+            return Err(Refusal::Starting);
+        }
+        from.admit();
+        let call = read_call(request, |_| true).await?;
+        let limit = self.options.operation_timeout;
+        let late = |_| format!("No broker has responded within {limit:?}. Try again");
+        let reply = timeout(limit, self.forward(&call)).await.map_err(late);
+        reply.and_then(|reply| reply).map_err(Refusal::NotForwarded)
+    }
+
+    /// Makes one attempt, because a change must not be repeated.
+    async fn forward(&self, call: &CallRegistry) -> Result<RegistryReply, String> {
+        let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
+        let idle = self.idle.lock().pop();
+        let admin = idle.unwrap_or_else(|| Admin::new(Cluster::lazily(self.options.clone())));
+        let reply = admin.ask_any(call, "forward the request to a broker").await;
+        self.idle.lock().push(admin);
+        reply.map_err(|error| error.to_string())
+    }
+}

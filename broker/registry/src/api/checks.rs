@@ -1,0 +1,186 @@
+//! The parses and comparisons of one request.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use schemas::{Form, Incompatibility, Invalid, Policy, Schema, Source, Steps};
+
+use super::allowance::Allowance;
+
+/// The number of steps for all comparisons of a request.
+const STEPS_MAX: usize = 3_000_000;
+
+/// The number of bytes that a request may parse for checks that it cannot do without.
+const NEEDED_BYTES_MAX: usize = 32 << 20;
+
+/// The number of bytes that a request may parse to find a schema under another spelling.
+const SEARCHED_BYTES_MAX: usize = 8 << 20;
+
+/// The fixed cost of parsing a text, in bytes.
+const TEXT_OVERHEAD_BYTES: usize = 256;
+
+/// The result of a check.
+pub(super) type Verdict<T> = Result<T, Invalid>;
+
+/// Remembers the results of a request's checks by content, and limits their cost.
+///
+/// A request is answered once without a lock, and again under the write lock. The second answer
+/// finds its checks here, so no schema is parsed while others wait.
+#[derive(Debug)]
+pub(crate) struct Checks {
+    is_frozen: bool,
+    tickets: BTreeMap<Source, Ticket>,
+    sources: Vec<Source>,
+    /// The text of a source in each form that was asked for.
+    texts: BTreeMap<(Ticket, u8), Verdict<Arc<str>>>,
+    /// The reasons against each reader, writer and policy.
+    comparisons: BTreeMap<(Ticket, Ticket, Policy), Verdict<Vec<Incompatibility>>>,
+    /// The schemas that were used last, the latest first. Parsed schemas are too large to keep all.
+    recent: [Option<(Ticket, Arc<Schema>)>; 2],
+    needed_bytes: usize,
+    searched_bytes: usize,
+    steps: Steps,
+    needed_allowance: Allowance,
+    search_allowance: Allowance,
+}
+
+/// A check was needed while the checks were frozen.
+#[derive(Debug)]
+pub(crate) struct Unchecked;
+
+/// Stands for the content of a source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Ticket(usize);
+
+/// The budget that pays for a parse.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Purpose {
+    /// The request fails without it.
+    Needed,
+    /// The request looks for an equal schema, and gives up when the budget is spent.
+    Search,
+}
+
+impl Default for Checks {
+    fn default() -> Self {
+        Self {
+            is_frozen: false,
+            tickets: BTreeMap::new(),
+            sources: Vec::new(),
+            texts: BTreeMap::new(),
+            comparisons: BTreeMap::new(),
+            recent: [None, None],
+            needed_bytes: NEEDED_BYTES_MAX,
+            searched_bytes: SEARCHED_BYTES_MAX,
+            steps: Steps::new(STEPS_MAX),
+            needed_allowance: Allowance::NEEDED,
+            search_allowance: Allowance::SEARCH,
+        }
+    }
+}
+
+impl Checks {
+    /// While the checks are frozen, one that is not remembered fails instead of running.
+    pub(crate) fn set_frozen(&mut self, is_frozen: bool) {
+        self.is_frozen = is_frozen;
+    }
+
+    /// Drops the parsed schemas, which are large. The results of the checks stay.
+    pub(crate) fn release(&mut self) {
+        self.recent = [None, None];
+    }
+
+    /// Gives the next answer its own allowances.
+    pub(super) fn renew_allowances(&mut self) {
+        self.needed_allowance = Allowance::NEEDED;
+        self.search_allowance = Allowance::SEARCH;
+    }
+
+    pub(super) fn allowance(&mut self, purpose: Purpose) -> &mut Allowance {
+        match purpose {
+            Purpose::Needed => &mut self.needed_allowance,
+            Purpose::Search => &mut self.search_allowance,
+        }
+    }
+
+    pub(super) fn admit(&mut self, source: Source, purpose: Purpose) -> Verdict<Ticket> {
+        self.allowance(purpose).spend(Allowance::LOOKUP + source.bytes())?;
+        Ok(*self.tickets.entry(source).or_insert_with_key(|source| {
+            self.sources.push(source.clone());
+            Ticket(self.sources.len() - 1)
+        }))
+    }
+
+    /// Validates a schema, and writes it in a form.
+    pub(super) fn text(
+        &mut self,
+        ticket: Ticket,
+        form: Form,
+        purpose: Purpose,
+    ) -> Result<Verdict<Arc<str>>, Unchecked> {
+        let key = (ticket, form as u8);
+        if let Some(known) = self.texts.get(&key) {
+            return Ok(known.clone());
+        }
+        self.require_thawed()?;
+        let text = self.parse(ticket, purpose).map(|schema| Arc::from(schema.text(form)));
+        self.texts.insert(key, text.clone());
+        Ok(text)
+    }
+
+    /// Returns the reasons why `reader` cannot read the data of `writer`.
+    pub(super) fn compare(
+        &mut self,
+        reader: Ticket,
+        writer: Ticket,
+        policy: Policy,
+    ) -> Result<Verdict<Vec<Incompatibility>>, Unchecked> {
+        let key = (reader, writer, policy);
+        if let Some(known) = self.comparisons.get(&key) {
+            return Ok(known.clone());
+        }
+        self.require_thawed()?;
+        let reasons = self.parse(reader, Purpose::Needed).and_then(|reader| {
+            let writer = self.parse(writer, Purpose::Needed)?;
+            reader.check_reading(&writer, policy, &mut self.steps)
+        });
+        self.comparisons.insert(key, reasons.clone());
+        Ok(reasons)
+    }
+
+    fn require_thawed(&self) -> Result<(), Unchecked> {
+        if self.is_frozen { Err(Unchecked) } else { Ok(()) }
+    }
+
+    fn parse(&mut self, ticket: Ticket, purpose: Purpose) -> Verdict<Arc<Schema>> {
+        let is_wanted = |it: &Option<(Ticket, _)>| it.as_ref().is_some_and(|it| it.0 == ticket);
+        if !is_wanted(&self.recent[0]) {
+            self.recent.swap(0, 1);
+        }
+        if let Some((known, schema)) = &self.recent[0]
+            && *known == ticket
+        {
+            return Ok(schema.clone());
+        }
+        self.pay(ticket, purpose)?;
+        let schema = Arc::new(Schema::parse(&self.sources[ticket.0])?);
+        self.recent[0] = Some((ticket, schema.clone()));
+        Ok(schema)
+    }
+
+    fn pay(&mut self, ticket: Ticket, purpose: Purpose) -> Verdict<()> {
+        let source = &self.sources[ticket.0];
+        let cost = source.bytes() + TEXT_OVERHEAD_BYTES * (1 + source.imports.len());
+        let budget = match purpose {
+            Purpose::Needed => &mut self.needed_bytes,
+            Purpose::Search => &mut self.searched_bytes,
+        };
+        *budget = budget.checked_sub(cost).ok_or_else(|| {
+            Invalid::TooLarge(format!(
+                "the request would parse more than {NEEDED_BYTES_MAX} bytes of schemas. Delete old \
+                 versions, or use a compatibility level that is not transitive"
+            ))
+        })?;
+        Ok(())
+    }
+}

@@ -1,0 +1,78 @@
+//! Confluent's REST API, as a pure function from a request and a catalog to a reply and records.
+//!
+//! [`routes`] lists the paths, and `paths` has a file for each. A handler authorizes before it
+//! looks at the catalog, so a denial reveals nothing.
+
+mod access;
+mod allowance;
+mod call;
+mod candidate;
+mod checks;
+mod comparison;
+#[cfg(test)]
+mod document;
+mod failure;
+mod imports;
+mod paths;
+mod query;
+mod reach;
+mod reply;
+mod request;
+mod routes;
+mod submission;
+#[cfg(test)]
+mod tests;
+mod view;
+
+use std::sync::Arc;
+
+use protocol::acl::Operation;
+use protocol::extension::RegistryReply;
+
+pub(crate) use self::checks::{Checks, Unchecked};
+pub(crate) use self::reply::error_reply;
+pub(crate) use self::request::Request;
+use crate::catalog::Catalog;
+use crate::record::Entry;
+
+/// The permissions of the caller. A resource is the name of a topic, or `None` for the cluster.
+pub(crate) trait Rights {
+    /// Returns whether the caller has a permission, and records the decision in the audit log.
+    fn require(&self, operation: Operation, resource: Option<&str>) -> bool;
+
+    /// Returns the same without a record. It filters lists, and picks among alternatives.
+    fn may(&self, operation: Operation, resource: Option<&str>) -> bool;
+}
+
+/// The work that a request takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cost {
+    /// It finds a schema by id, and parses nothing. An older copy of the catalog may answer a hit.
+    ById,
+    /// It parses nothing, and reads about one subject.
+    Small,
+    /// It parses schemas, or visits many subjects, versions or contexts.
+    Large,
+}
+
+/// Everything besides the request that an answer depends on.
+pub(crate) struct Context<'a> {
+    pub(crate) catalog: &'a Catalog,
+    pub(crate) rights: &'a dyn Rights,
+    /// The principal that pays for new records, if it has a limit.
+    pub(crate) owner: Option<&'a Arc<str>>,
+    /// A number that changes whenever acknowledged records may have been lost.
+    pub(crate) losses: i64,
+    pub(crate) bytes_max: usize,
+    pub(crate) bytes_per_owner_max: usize,
+    pub(crate) cluster_id: &'a str,
+}
+
+/// The decision about a request.
+#[derive(Debug)]
+pub(crate) struct Answer {
+    /// The response, which may be an error.
+    pub(crate) reply: RegistryReply,
+    /// The records that must be appended as one batch before the response is sent.
+    pub(crate) entries: Vec<Entry>,
+}

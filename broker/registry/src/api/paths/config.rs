@@ -1,0 +1,126 @@
+//! `/config`: the configuration of a subject, of a context or of the whole registry.
+
+use serde_json::{Map, Value};
+
+use crate::api::call::{Call, require_valid_name};
+use crate::api::failure::{Code, Failure, Outcome};
+use crate::api::reply;
+use crate::api::submission::require_valid_rules;
+use crate::catalog::{Config, Level, Slot, subject, to_json};
+
+/// The maximum size of a configuration. Each registration reads it.
+const CONFIG_BYTES_MAX: usize = 64 << 10;
+
+/// The name of the level in a change and in its response.
+const LEVEL_IN_CHANGE: &str = "compatibility";
+
+/// The name of the level everywhere else.
+const LEVEL: &str = "compatibilityLevel";
+
+/// The other fields that a change may set.
+const FIELDS: [&str; 12] = [
+    "alias",
+    "aliasForDeks",
+    "normalize",
+    "validateFields",
+    "validateNewSchemas",
+    "validateRules",
+    "compatibilityPolicy",
+    "compatibilityGroup",
+    "defaultMetadata",
+    "overrideMetadata",
+    "defaultRuleSet",
+    "overrideRuleSet",
+];
+
+pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
+    let scope = call.scope();
+    call.access.require_to_see_settings(&scope)?;
+    if call.query.flag("defaultToGlobal") {
+        return reply::json(&call.catalog.config(&scope));
+    }
+    reply::json(&own(call, &scope).ok_or_else(|| {
+        let why = format!("Subject '{scope}' does not have subject-level compatibility configured");
+        Code::NoOwnConfig.because(why)
+    })?)
+}
+
+pub(in crate::api) fn put(call: &mut Call<'_>) -> Outcome {
+    let scope = call.scope();
+    call.access.require_to_configure(&scope)?;
+    require_valid_name(&scope)?;
+    let config = changed(call.catalog.own_config(&scope), call.request.body()?)?;
+    call.require_writable(&scope)?;
+    let mut response = fields_of(&config);
+    if let Some(level) = response.remove(LEVEL) {
+        response.insert(LEVEL_IN_CHANGE.into(), level);
+    }
+    let mut draft = call.draft();
+    draft.set_config(&scope, config);
+    call.commit(draft)?;
+    reply::json(&response)
+}
+
+pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
+    let scope = call.scope();
+    call.access.require_to_configure(&scope)?;
+    let old = own(call, &scope).ok_or_else(|| Failure::subject_not_found(&scope))?;
+    call.require_writable(&scope)?;
+    let mut draft = call.draft();
+    draft.remove(&Slot::Config(scope.into()));
+    call.commit_regardless_of_size(draft)?;
+    reply::json(&old)
+}
+
+/// Returns a scope's own configuration, with the level that applies. The global one always exists.
+fn own(call: &Call<'_>, scope: &str) -> Option<Config> {
+    let is_global = scope.is_empty() || scope == subject::GLOBAL_CONTEXT;
+    let mut config = call.catalog.own_config(scope).cloned().or(is_global.then(Config::default))?;
+    config.compatibility_level = call.catalog.config(scope).compatibility_level;
+    Some(config)
+}
+
+/// Applies a change: an absent field stays, and `null` removes one.
+fn changed(old: Option<&Config>, mut change: Map<String, Value>) -> Outcome<Config> {
+    let mut fields = old.map(fields_of).unwrap_or_default();
+    if let Some(level) = change.remove(LEVEL_IN_CHANGE).or_else(|| change.remove(LEVEL)) {
+        fields.insert(LEVEL.into(), valid_level(&level)?);
+    }
+    fields.extend(change.into_iter().filter(|(name, _)| FIELDS.contains(&name.as_str())));
+    fields.retain(|_, value| !value.is_null());
+    let mut config: Config = serde_json::from_value(Value::Object(fields)).map_err(|error| {
+        Code::InvalidBody.because(format!("The configuration is invalid: {error}"))
+    })?;
+    if let Some(policy) = &mut config.compatibility_policy {
+        policy.make_ascii_uppercase();
+        if !["STRICT", "LENIENT"].contains(&policy.as_str()) {
+            let why = format!("Invalid compatibility policy {policy}. Use STRICT or LENIENT");
+            return Err(Code::InvalidLevel.because(why));
+        }
+    }
+    require_valid_rules(config.default_rule_set.as_ref())?;
+    require_valid_rules(config.override_rule_set.as_ref())?;
+    if to_json(&config).len() > CONFIG_BYTES_MAX {
+        let why = format!("A configuration may have at most {CONFIG_BYTES_MAX} bytes");
+        return Err(Code::TooLarge.because(why));
+    }
+    Ok(config)
+}
+
+fn valid_level(level: &Value) -> Outcome<Value> {
+    match level.as_str().and_then(Level::named) {
+        Some(level) => Ok(level.name().into()),
+        None if level.is_null() => Ok(Value::Null),
+        None => Err(Code::InvalidLevel.because(
+            "Invalid compatibility level. Valid values are none, backward, forward, full, \
+             backward_transitive, forward_transitive, and full_transitive",
+        )),
+    }
+}
+
+fn fields_of(config: &Config) -> Map<String, Value> {
+    match serde_json::to_value(config) {
+        Ok(Value::Object(fields)) => fields,
+        _ => Map::new(),
+    }
+}

@@ -1,0 +1,96 @@
+//! `/schemas/ids/{id}` and `/schemas/guids/{guid}`: the schema that a record names.
+
+use std::collections::BTreeSet;
+
+use protocol::acl::Operation;
+use serde_json::json;
+use uuid::Uuid;
+
+use crate::api::call::Call;
+use crate::api::failure::{Code, Outcome};
+use crate::api::reply;
+use crate::api::view::View;
+use crate::catalog::{Place, Version, subject};
+
+pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
+    let version = find(call)?;
+    let mut view = View::requested(call, version)?;
+    view.id = None;
+    view.max_id =
+        call.query.flag("fetchMaxId").then(|| call.catalog.greatest_id(version.context()));
+    reply::json(&view)
+}
+
+pub(in crate::api) fn text(call: &mut Call<'_>) -> Outcome {
+    let version = find(call)?;
+    reply::text(&View::requested(call, version)?.schema)
+}
+
+pub(in crate::api) fn subjects(call: &mut Call<'_>) -> Outcome {
+    let subjects: BTreeSet<&str> = places(call)?.into_iter().map(|it| &*it.subject).collect();
+    reply::page(call.query, usize::MAX, subjects)
+}
+
+pub(in crate::api) fn versions(call: &mut Call<'_>) -> Outcome {
+    let pairs =
+        places(call)?.into_iter().map(|it| json!({"subject": it.subject, "version": it.version}));
+    reply::page(call.query, usize::MAX, pairs)
+}
+
+pub(in crate::api) fn get_by_guid(call: &mut Call<'_>) -> Outcome {
+    let version = find_by_guid(call)?;
+    let mut view = View::requested(call, version)?;
+    (view.subject, view.version, view.id) = (None, None, None);
+    reply::json(&view)
+}
+
+pub(in crate::api) fn ids_of_guid(call: &mut Call<'_>) -> Outcome {
+    let holders = agreeing(call.catalog.with_guid(find_by_guid(call)?.guid));
+    let visible = holders.filter(|it| call.access.may(&[Operation::Describe], &it.place.subject));
+    let ids: BTreeSet<(&str, i32)> = visible.map(|it| (it.context(), it.id)).collect();
+    let ids =
+        ids.iter().map(|(prefix, id)| json!({"context": subject::context_name(prefix), "id": id}));
+    reply::page(call.query, usize::MAX, ids)
+}
+
+/// Returns a version with the path's id. The parameter `subject` selects the context. Without a
+/// context of its own, it selects the first one in which a subject of its name has the id.
+fn find<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
+    let text = call.request.segment("{id}");
+    let id: i32 = text.parse().map_err(|_| Code::UnknownPath.because("HTTP 404 Not Found"))?;
+    let named = call.request.qualify(call.query.text("subject").unwrap_or(""));
+    let hint = call.catalog.alias_target(&named).unwrap_or(named);
+    let (context, name) = subject::split(&hint);
+    let hinted = match name {
+        "" => None,
+        _ => call.namesakes(&hint).find_map(|subject| holder_under(call, &subject, id)),
+    };
+    let context = hinted.map_or(context, Version::context);
+    call.access.pick(text, hinted.into_iter().chain(agreeing(call.catalog.holders(context, id))))
+}
+
+fn holder_under<'a>(call: &Call<'a>, subject: &str, id: i32) -> Option<&'a Version> {
+    let holder = call.catalog.versions(subject).filter(|it| it.id == id).last()?;
+    (call.catalog.content_of(holder.context(), id) == Some(&holder.content)).then_some(holder)
+}
+
+fn find_by_guid<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
+    let (catalog, text) = (call.catalog, call.request.segment("{guid}"));
+    let holders = Uuid::try_parse(text).into_iter().flat_map(|guid| catalog.with_guid(guid));
+    call.access.pick(text, agreeing(holders))
+}
+
+/// Returns the places that have the path's id, as far as the caller may describe them.
+fn places<'a>(call: &Call<'a>) -> Outcome<BTreeSet<&'a Place>> {
+    let found = find(call)?;
+    let holders = agreeing(call.catalog.holders(found.context(), found.id));
+    let places = holders.filter(|it| call.query.shows(it)).map(|it| &it.place);
+    Ok(places.filter(|it| call.access.may(&[Operation::Describe], &it.subject)).collect())
+}
+
+/// Leaves out the holders whose schema is not that of the first. Another registry may have given
+/// one id to two schemas.
+fn agreeing<'a>(holders: impl Iterator<Item = &'a Version>) -> impl Iterator<Item = &'a Version> {
+    let mut first = None;
+    holders.filter(move |&holder| *first.get_or_insert(&holder.content) == &holder.content)
+}

@@ -1,0 +1,55 @@
+//! `/subjects` and `/schemas`: lists across subjects.
+
+use protocol::acl::Operation;
+
+use crate::api::access::GET;
+use crate::api::call::Call;
+use crate::api::failure::Outcome;
+use crate::api::reply;
+use crate::api::view::View;
+use crate::catalog::{Version, subject};
+
+/// The maximum number of schemas in a response, as in Confluent's registry.
+pub(super) const SCHEMAS_MAX: usize = 1000;
+
+/// The start of a `subjectPrefix` that selects all contexts.
+const ALL_CONTEXTS: &str = ":*:";
+
+pub(in crate::api) fn subjects(call: &mut Call<'_>) -> Outcome {
+    let default = if call.request.context.is_some() { "" } else { ALL_CONTEXTS };
+    let versions = selected(call, default);
+    let (deleted, deleted_only) = (call.query.flag("deleted"), call.query.flag("deletedOnly"));
+    let listed = by_subject(&versions).filter(|versions| {
+        let is_deleted = versions.iter().all(|it| it.is_deleted);
+        if deleted_only { is_deleted } else { deleted || !is_deleted }
+    });
+    let names = listed.map(|versions| &versions[0].place.subject);
+    let names = names.filter(|name| call.access.may(&[Operation::Describe], name));
+    reply::page(call.query, usize::MAX, names)
+}
+
+pub(in crate::api) fn schemas(call: &mut Call<'_>) -> Outcome {
+    let mut versions = selected(call, "");
+    let (deleted, latest_only) = (call.query.flag("deleted"), call.query.flag("latestOnly"));
+    versions.retain(|it| deleted || !it.is_deleted);
+    let allowed = by_subject(&versions).filter(|it| call.access.may(GET, &it[0].place.subject));
+    let listed = allowed.flat_map(|all| if latest_only { &all[all.len() - 1..] } else { all });
+    reply::page(call.query, SCHEMAS_MAX, listed.map(|version| View::stored(version)))
+}
+
+/// Returns the versions of the subjects that `subjectPrefix` selects.
+fn selected<'a>(call: &Call<'a>, default: &str) -> Vec<&'a Version> {
+    let prefix = call.query.text("subjectPrefix").unwrap_or(default);
+    if let Some(start) = prefix.strip_prefix(ALL_CONTEXTS) {
+        let all = call.catalog.versions_below("");
+        return all.filter(|it| subject::split(&it.place.subject).1.starts_with(start)).collect();
+    }
+    let prefix = call.request.qualify(prefix);
+    let context = subject::split(&prefix).0;
+    call.catalog.versions_below(&prefix).filter(|it| it.context() == context).collect()
+}
+
+/// Splits sorted versions into those of each subject. No part is empty.
+fn by_subject<'a, 'v>(versions: &'a [&'v Version]) -> impl Iterator<Item = &'a [&'v Version]> {
+    versions.chunk_by(|a, b| a.place.subject == b.place.subject)
+}

@@ -1,0 +1,250 @@
+//! `POST /subjects/{subject}/versions`: registration and import.
+
+use protocol::acl::Operation;
+use protocol::extension::RegistryReply;
+use schemas::{Form, Format};
+use serde_json::json;
+
+use super::version::require_unreferenced;
+use crate::api::access::GET;
+use crate::api::call::{Call, ENTRIES_BYTES_MAX, require_valid_name};
+use crate::api::candidate::{Candidate, invalid};
+use crate::api::comparison::Comparison;
+use crate::api::failure::{Code, Failure, Outcome};
+use crate::api::submission::Submission;
+use crate::api::view::View;
+use crate::api::{imports, reply};
+use crate::catalog::{Content, Metadata, Mode, Place, Slot, Version, subject, to_json};
+
+/// The maximum size of a stored text.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+
+/// The maximum size of a schema's metadata and rules.
+const ANNOTATION_BYTES_MAX: usize = 256 << 10;
+
+/// The size of a version's key without its subject, rounded up.
+const KEY_OVERHEAD_BYTES: usize = 100;
+
+/// A request to register a schema.
+struct Registration<'a> {
+    subject: String,
+    candidate: Candidate,
+    /// The id that the client asks for.
+    id: Option<i32>,
+    /// The version that the client asks for: 0 for any, and -1 for the newest.
+    number: i32,
+    /// The subject's versions that are not deleted, oldest first.
+    live: Vec<&'a Version>,
+}
+
+pub(in crate::api) fn register(call: &mut Call<'_>) -> Outcome {
+    let registration = Registration::read(call)?;
+    if let Some(known) = registration.known(call)? {
+        return respond(call, known);
+    }
+    call.access.require(&[Operation::Write], &registration.subject)?;
+    registration.candidate.require_references(call)?;
+    call.require_writable(&registration.subject)?;
+    let subject = &registration.subject;
+    let version = match (call.catalog.mode(subject) == Mode::Import, registration.id) {
+        (false, None) => registration.add(call)?,
+        (true, Some(id)) => registration.import(call, id)?,
+        (false, Some(_)) => {
+            let why = "is not in import mode. Leave out the id, or set the mode to IMPORT";
+            return Err(Code::NotPermitted.because(format!("Subject {subject} {why}")));
+        }
+        (true, None) => {
+            let why = "is not in read-write mode. Send an id, or set the mode to READWRITE";
+            return Err(Code::NotPermitted.because(format!("Subject {subject} {why}")));
+        }
+    };
+    respond(call, &version)
+}
+
+fn respond(call: &mut Call<'_>, version: &Version) -> Outcome {
+    let mut view = View::requested(call, version)?;
+    view.subject = None;
+    reply::json(&view)
+}
+
+impl<'a> Registration<'a> {
+    fn read(call: &mut Call<'a>) -> Outcome<Self> {
+        let subject = call.subject(GET)?;
+        require_valid_name(&subject)?;
+        let (context, name) = subject::split(&subject);
+        if name.is_empty() || context == subject::GLOBAL_CONTEXT {
+            let why =
+                format!("The specified subject '{subject}' is not valid. It only has settings");
+            return Err(Code::InvalidSubject.because(why));
+        }
+        let submission: Submission = call.request.body()?;
+        let least_id = if call.catalog.mode(&subject) == Mode::Import { 0 } else { 1 };
+        let (id, number) = (submission.id.filter(|&id| id >= least_id), submission.version);
+        let candidate = Candidate::new(call, &subject, submission)?;
+        let live = call.catalog.versions(&subject).filter(|it| !it.is_deleted).collect();
+        Ok(Self { subject, candidate, id, number, live })
+    }
+
+    /// Returns the version that already is this schema, with the id and the number asked for.
+    fn known(&self, call: &mut Call<'_>) -> Outcome<Option<&'a Version>> {
+        let newest = self.live.last().map(|it| it.place.version);
+        let number = if self.number < 0 { newest } else { Some(self.number).filter(|&it| it > 0) };
+        let mut versions = self.live.clone();
+        versions.retain(|it| self.id.is_none_or(|id| id == it.id));
+        versions.retain(|it| number.is_none_or(|number| number == it.place.version));
+        let config = &self.candidate.config;
+        let adds_metadata = config.default_metadata.is_some() || config.override_metadata.is_some();
+        let adds_rules = config.default_rule_set.is_some() || config.override_rule_set.is_some();
+        match (adds_metadata || adds_rules) && self.id.is_none() {
+            true => self.candidate.find(call, &self.candidate.inherited, &versions),
+            false => self.candidate.find_either(call, &versions),
+        }
+    }
+
+    /// Adds the schema as the next version, if it is valid and compatible.
+    fn add(&self, call: &mut Call<'_>) -> Outcome<Version> {
+        let place = self.next_place(call)?;
+        if self.number > 0 && self.number != place.version {
+            return Err(Code::InvalidSchema.because(format!(
+                "Version is not one more than previous version. The next one is {}",
+                place.version
+            )));
+        }
+        let content = self.new_content(call, place.version)?;
+        self.require_compatible(call)?;
+        let (catalog, context) = (call.catalog, subject::split(&self.subject).0);
+        let mut draft = call.draft();
+        let id =
+            catalog.id_of(context, &content).or_else(|| draft.new_id(context, call.context.losses));
+        let id = id.ok_or_else(|| {
+            Code::NotPermitted.because("The context has no ids left. Use another context")
+        })?;
+        // As in Confluent's registry, the new version replaces the soft-deleted ones with its id.
+        for old in catalog.versions(&self.subject).filter(|it| it.is_deleted && it.id == id) {
+            if catalog.referrers(&old.place).next().is_none() {
+                draft.remove(&Slot::Version(old.place.clone()));
+            }
+        }
+        let version = Version::new(place, id, content);
+        self.require_room(call, &version)?;
+        draft.add_version(&version);
+        call.commit(draft)?;
+        Ok(version)
+    }
+
+    /// Stores the schema with the client's id, without a comparison.
+    fn import(&self, call: &mut Call<'_>, id: i32) -> Outcome<Version> {
+        call.access.require_on_cluster(Operation::Alter)?;
+        let place = match self.number {
+            ..=0 => self.next_place(call)?,
+            version => Place { subject: self.subject.as_str().into(), version },
+        };
+        let version = Version::new(place, id, self.imported_content(call, id)?);
+        let mut draft = call.draft();
+        if let Some(old) = call.catalog.version(&version.place) {
+            if !old.is_deleted {
+                return Err(Code::NotPermitted.because(format!(
+                    "Version {} of subject {} has another schema or id. Delete it first",
+                    old.place.version, self.subject
+                )));
+            }
+            if old.content != version.content {
+                require_unreferenced(old, call.catalog.referrers(&old.place), true)?;
+            }
+            draft.remove(&Slot::Version(old.place.clone()));
+        }
+        self.require_room(call, &version)?;
+        draft.add_version(&version);
+        call.commit(draft)?;
+        Ok(version)
+    }
+
+    fn next_place(&self, call: &Call<'_>) -> Outcome<Place> {
+        let last = call.catalog.versions(&self.subject).last().map_or(0, |it| it.place.version);
+        let version = last.checked_add(1).ok_or_else(|| {
+            Code::NotPermitted
+                .because("The subject has no version numbers left. Use another subject")
+        })?;
+        Ok(Place { subject: self.subject.as_str().into(), version })
+    }
+
+    /// Returns the content that is stored as the version `number`.
+    fn new_content(&self, call: &mut Call<'_>, number: i32) -> Outcome<Content> {
+        let text = self.candidate.valid_text(call)?;
+        let mut content = Content { text, ..self.candidate.inherited.clone() };
+        let context = subject::split(&self.subject).0;
+        for reference in &content.references {
+            if imports::target(call.catalog, context, reference).is_none_or(|it| it.is_deleted) {
+                return Err(invalid(&content, &imports::missing(reference)));
+            }
+        }
+        if self.candidate.form == Form::Normalized {
+            content.references.sort();
+            content.references.dedup();
+        }
+        let is_numbered = |content: &Content| content.property(Metadata::VERSION).is_some();
+        let follows_numbered = self.live.last().is_some_and(|it| is_numbered(&it.content));
+        if follows_numbered || is_numbered(&content) || self.number != 0 {
+            let properties = &mut content.metadata.get_or_insert_default().properties;
+            properties.insert(Metadata::VERSION.into(), number.to_string());
+        }
+        Ok(content)
+    }
+
+    /// Returns the content for an imported id. It keeps the client's text, on which the guid depends.
+    fn imported_content(&self, call: &mut Call<'_>, id: i32) -> Outcome<Content> {
+        let (candidate, catalog) = (&self.candidate, call.catalog);
+        if let Some(holder) = catalog.holders(subject::split(&self.subject).0, id).next() {
+            let same = candidate.find(call, &candidate.sent, &[holder])?;
+            return same.map(|it| it.content.clone()).ok_or_else(|| {
+                let why =
+                    format!("Overwrite new schema with id {id} is not permitted. Use another id");
+                Code::NotPermitted.because(why)
+            });
+        }
+        let mut content = candidate.sent.clone();
+        let text = candidate.text(call, candidate.form)?;
+        let is_descriptor =
+            content.format == Format::Protobuf && !content.text.contains([';', '{']);
+        if is_descriptor || call.query.flag("normalize") {
+            content.text = text;
+        }
+        Ok(content)
+    }
+
+    fn require_compatible(&self, call: &mut Call<'_>) -> Outcome<()> {
+        let comparison = Comparison::of(call, &self.candidate, &self.live)?;
+        if comparison.reasons.is_empty() {
+            return Ok(());
+        }
+        let message = format!(
+            "Schema being registered is incompatible with an earlier schema for subject \"{}\", \
+             details: [{}]",
+            self.subject,
+            comparison.messages().join(", ")
+        );
+        let code = Code::Incompatible as i32;
+        let body = json!({"error_code": code, "message": message, "reasons": comparison.reasons});
+        Err(Failure::Refused(RegistryReply { status: 409, body: to_json(&body).into() }))
+    }
+
+    /// Fails if the version is too large, or if its subject could not be deleted with one batch.
+    fn require_room(&self, call: &Call<'_>, version: &Version) -> Outcome<()> {
+        let content = &version.content;
+        if content.text.len() > TEXT_BYTES_MAX || content.annotation_bytes() > ANNOTATION_BYTES_MAX
+        {
+            return Err(Code::TooLarge.because(format!(
+                "Register operation failed because schema is too large. Its text may have \
+                 {TEXT_BYTES_MAX} bytes, and its metadata and rules {ANNOTATION_BYTES_MAX}"
+            )));
+        }
+        let versions_max = ENTRIES_BYTES_MAX / (2 * self.subject.len() + KEY_OVERHEAD_BYTES);
+        if call.catalog.versions(&self.subject).count() >= versions_max {
+            return Err(Code::TooLarge.because(format!(
+                "Subject {} may have {versions_max} versions. Delete some permanently",
+                self.subject
+            )));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,102 @@
+//! `/subjects/{subject}/versions/{version}`: one version.
+
+use std::collections::BTreeSet;
+
+use protocol::acl::Operation;
+
+use super::lists::SCHEMAS_MAX;
+use super::subject::remove_remains;
+use crate::api::access::GET;
+use crate::api::call::{Call, Wanted};
+use crate::api::failure::{Code, Failure, Outcome};
+use crate::api::reply;
+use crate::api::view::View;
+use crate::catalog::{Place, Slot, Version};
+
+pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
+    let version = find(call, call.query.flag("deleted"))?;
+    reply::json(&View::requested(call, version)?)
+}
+
+pub(in crate::api) fn text(call: &mut Call<'_>) -> Outcome {
+    let version = find(call, call.query.flag("deleted"))?;
+    reply::text(&View::requested(call, version)?.schema)
+}
+
+pub(in crate::api) fn referenced_by(call: &mut Call<'_>) -> Outcome {
+    let referrers = call.catalog.referrers(&find(call, true)?.place);
+    let visible = referrers.filter(|it| {
+        call.query.shows(it) && call.access.may(&[Operation::Describe], &it.place.subject)
+    });
+    let ids: BTreeSet<i32> = visible.map(|it| it.id).collect();
+    reply::page(call.query, SCHEMAS_MAX, ids)
+}
+
+pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
+    let subject = call.subject(&[Operation::Delete])?;
+    let (wanted, is_permanent) = (call.wanted()?, call.query.flag("permanent"));
+    let version = wanted.of(call.catalog, &subject);
+    let version = version.ok_or_else(|| not_found(call, &subject, wanted, true))?;
+    call.require_writable(&subject)?;
+    require_unreferenced(version, call.catalog.referrers(&version.place), is_permanent)?;
+    require_next_stage(version, is_permanent)?;
+    let mut draft = call.draft();
+    if is_permanent {
+        draft.remove(&Slot::Version(version.place.clone()));
+        if call.catalog.versions(&subject).nth(1).is_none() {
+            remove_remains(&mut draft, &subject);
+        }
+    } else {
+        draft.delete_version(version);
+    }
+    call.commit_regardless_of_size(draft)?;
+    reply::json(&version.place.version)
+}
+
+/// Fails if a deletion would break one of `referrers`. The error does not name it, because the
+/// caller may not be allowed to know it.
+pub(super) fn require_unreferenced<'a>(
+    version: &Version,
+    mut referrers: impl Iterator<Item = &'a Version>,
+    is_permanent: bool,
+) -> Outcome<()> {
+    if !referrers.any(|it| is_permanent || !it.is_deleted) {
+        return Ok(());
+    }
+    let Place { subject, version } = &version.place;
+    Err(Code::Referenced.because(format!(
+        "One or more references exist to the schema {{subject={subject},version={version}}}. \
+         Delete the schemas that refer to it first"
+    )))
+}
+
+/// Fails unless a soft deletion comes first, and a permanent one second.
+fn require_next_stage(version: &Version, is_permanent: bool) -> Outcome<()> {
+    let Place { subject, version: number } = &version.place;
+    match (version.is_deleted, is_permanent) {
+        (false, false) | (true, true) => Ok(()),
+        (true, false) => Err(Code::VersionSoftDeleted.because(format!(
+            "Subject '{subject}' Version {number} was soft deleted. Set permanent=true to delete \
+             permanently"
+        ))),
+        (false, true) => Err(Code::VersionNotSoftDeleted.because(format!(
+            "Subject '{subject}' Version {number} was not deleted first before being permanently \
+             deleted"
+        ))),
+    }
+}
+
+fn find<'a>(call: &Call<'a>, shows_deleted: bool) -> Outcome<&'a Version> {
+    let (named, wanted) = (call.subject(GET)?, call.wanted()?);
+    let catalog = call.catalog;
+    let mut found = call.namesakes(&named).filter_map(|subject| wanted.of(catalog, &subject));
+    let found = found.find(|it| shows_deleted || !it.is_deleted);
+    found.ok_or_else(|| not_found(call, &named, wanted, shows_deleted))
+}
+
+fn not_found(call: &Call<'_>, subject: &str, wanted: Wanted, shows_deleted: bool) -> Failure {
+    match call.catalog.versions(subject).any(|it| shows_deleted || !it.is_deleted) {
+        true => wanted.not_found(),
+        false => Failure::subject_not_found(subject),
+    }
+}

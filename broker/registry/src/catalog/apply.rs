@@ -1,0 +1,170 @@
+//! The effect of each record on the catalog.
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+
+use super::annotations::tree_bytes;
+use super::key::Key;
+use super::placeholder::Placeholder;
+use super::{Catalog, Config, Mode, Place, Slot, Version, subject};
+use crate::record::Entry;
+
+/// The memory that a slot takes besides its key and its value.
+const SLOT_BYTES: usize = 512;
+
+/// The memory that a reference takes besides its names.
+const REFERENCE_BYTES: usize = 160;
+
+#[derive(Deserialize)]
+struct ModeValue {
+    mode: String,
+}
+
+#[derive(Deserialize)]
+struct DeleteSubjectValue {
+    version: Option<i32>,
+}
+
+impl Catalog {
+    /// Applies the record at `offset`. It accepts anything, and copies the bytes that it keeps.
+    pub(crate) fn apply(&mut self, offset: i64, entry: &Entry) {
+        self.next_offset = offset.saturating_add(1);
+        if self.apply_readable(offset, entry).is_none() {
+            self.note_unreadable(offset);
+        }
+    }
+
+    /// Notes a damaged batch, or a record without a key. Either may have held an id.
+    pub(crate) fn note_unreadable(&mut self, offset: i64) {
+        self.unreadable = self.unreadable.max(Some(offset));
+    }
+
+    /// Returns `None` if the record is unreadable.
+    fn apply_readable(&mut self, offset: i64, entry: &Entry) -> Option<()> {
+        // Old releases of Karapace delete with an empty value.
+        let value = entry.value.as_deref().filter(|value| !value.is_empty());
+        match (Key::read(&entry.key)?, value) {
+            (Key::Slot { slot, sequence }, Some(value)) => {
+                let is_late = sequence.is_some_and(|expected| expected != offset);
+                match self.fill(&slot, value, offset, is_late)? {
+                    Effect::Filled { bytes } => {
+                        self.ledger.fill(slot, entry, SLOT_BYTES + entry.key.len() + bytes);
+                    }
+                    Effect::Ignored => self.ledger.add_key(&slot, &entry.key),
+                }
+            }
+            (Key::Slot { slot, .. }, None) => self.empty(&slot, entry),
+            (Key::DeleteSubject(subject), Some(value)) => {
+                let value: DeleteSubjectValue = serde_json::from_slice(value).ok()?;
+                self.delete_softly(&subject, value.version.unwrap_or(i32::MAX));
+            }
+            (Key::ClearSubject(scope), Some(_)) => self.clear(&scope, entry),
+            (Key::DeleteSubject(_) | Key::ClearSubject(_), None) | (Key::Other, _) => {}
+        }
+        Some(())
+    }
+
+    fn fill(&mut self, slot: &Slot, value: &[u8], offset: i64, is_late: bool) -> Option<Effect> {
+        match slot {
+            Slot::Version(place) => {
+                let version = Version::read(place.clone(), value, offset, self.version(place))?;
+                Some(self.fill_version(version, value.len(), is_late))
+            }
+            Slot::Config(scope) => {
+                let mut config: Config = serde_json::from_slice(value).ok()?;
+                config.other.retain(|name, value| name != "subject" && !value.is_null());
+                self.configs.insert(scope.clone(), Arc::new(config));
+                Some(Effect::Filled { bytes: tree_bytes(value) })
+            }
+            Slot::Mode(scope) => {
+                let value: ModeValue = serde_json::from_slice(value).ok()?;
+                self.modes
+                    .insert(scope.clone(), Mode::named(&value.mode).unwrap_or(Mode::ReadOnly));
+                Some(Effect::Filled { bytes: 0 })
+            }
+            Slot::Context(context) if context.is_empty() => Some(Effect::Ignored),
+            Slot::Context(context) => {
+                self.contexts.insert(context.clone(), ());
+                Some(Effect::Filled { bytes: 0 })
+            }
+        }
+    }
+
+    fn fill_version(&mut self, version: Version, value_bytes: usize, is_late: bool) -> Effect {
+        let (context, name) = subject::split(&version.place.subject);
+        if version.id > self.greatest_id(context) {
+            self.greatest_ids.insert(context.into(), version.id);
+        }
+        if name == subject::PLACEHOLDER {
+            self.placeholders.insert(context.into(), Placeholder::read(&version));
+            return Effect::Filled { bytes: value_bytes };
+        }
+        // If two of Redpanda's nodes write the same version at once, the first one wins.
+        if is_late && self.version(&version.place).is_some_and(|old| old.id != version.id) {
+            return Effect::Ignored;
+        }
+        let trees = version.content.annotation_memory();
+        let bytes = value_bytes + trees + REFERENCE_BYTES * version.content.references.len();
+        self.remove_version(&version.place);
+        self.insert_version(version);
+        Effect::Filled { bytes }
+    }
+
+    fn empty(&mut self, slot: &Slot, entry: &Entry) {
+        match slot {
+            // A placeholder stays in memory: its id is spent even if somebody deletes its record.
+            Slot::Version(place) => self.remove_version(place),
+            Slot::Config(scope) => _ = self.configs.remove(scope),
+            Slot::Mode(scope) => _ = self.modes.remove(scope),
+            Slot::Context(context) => _ = self.contexts.remove(context),
+        }
+        self.ledger.empty(slot, &entry.key);
+    }
+
+    fn insert_version(&mut self, version: Version) {
+        let place = &version.place;
+        self.ids.insert((version.id, version.context().into(), version.rank, place.clone()), ());
+        self.guids.insert((version.guid, version.rank, place.clone()), ());
+        for target in version.targets() {
+            self.references.insert((target, place.clone()), ());
+        }
+        self.versions.insert(place.clone(), Arc::new(version));
+    }
+
+    fn remove_version(&mut self, place: &Place) {
+        let Some(version) = self.versions.remove(place) else { return };
+        self.ids.remove(&(version.id, version.context().into(), version.rank, place.clone()));
+        self.guids.remove(&(version.guid, version.rank, place.clone()));
+        for target in version.targets() {
+            self.references.remove(&(target, place.clone()));
+        }
+    }
+
+    fn delete_softly(&mut self, subject: &str, last: i32) {
+        let live = self.versions(subject).filter(|it| !it.is_deleted && it.place.version <= last);
+        let places: Vec<Place> = live.map(|it| it.place.clone()).collect();
+        for place in &places {
+            if let Some(version) = self.versions.get_mut(place) {
+                Arc::make_mut(version).is_deleted = true;
+            }
+        }
+    }
+
+    fn clear(&mut self, scope: &str, entry: &Entry) {
+        let deleted = self.versions_in(scope).filter(|it| it.is_deleted);
+        let slots: Vec<Slot> = deleted.map(|it| Slot::Version(it.place.clone())).collect();
+        for slot in &slots {
+            self.empty(slot, entry);
+        }
+    }
+}
+
+/// The effect of a readable record with a value.
+enum Effect {
+    /// It has set its slot, whose value now takes this much memory.
+    Filled {
+        bytes: usize,
+    },
+    Ignored,
+}

@@ -1,0 +1,22 @@
+//! The schema registry: Confluent's REST API, stored in the topic `_schemas` (docs/decisions/schema-registry.md).
+//!
+//! A broker keeps a whole copy of the topic. It decides a change on that copy, and the leader appends the change only if the topic has
+//! not grown meanwhile. So all changes have one order, although any broker makes them.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `record` | the records of the topic |
+//! | `catalog` | the subjects, schemas and settings that they describe |
+//! | `api` | the answer to a request, as a pure function of a catalog |
+//! | `replica` | keeps this broker's catalog current |
+//! | `service` | runs a request: pulls, answers, appends, and repeats |
+//! | `rights` | the caller's permissions |
+
+mod api;
+mod catalog;
+mod record;
+mod replica;
+mod rights;
+mod service;
+
+pub use service::install;

@@ -1,0 +1,67 @@
+//! The permissions of a caller. A request may be answered several times, but the audit log gets each decision once.
+
+use parking_lot::Mutex;
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use server::access::permissions::Permissions;
+
+use crate::api::Rights;
+
+/// An operation on a topic, or else on the cluster.
+type Need = (Operation, Option<String>);
+
+/// The permissions that one request uses.
+#[derive(Debug)]
+pub(crate) struct AuditedRights {
+    permissions: Permissions,
+    needs: Mutex<Needs>,
+}
+
+#[derive(Debug, Default)]
+struct Needs {
+    all: Vec<Need>,
+    /// The number of those at the start that the audit log has.
+    audited: usize,
+}
+
+impl AuditedRights {
+    pub(crate) fn new(permissions: Permissions) -> Self {
+        Self { permissions, needs: Mutex::default() }
+    }
+
+    /// Forgets the decisions for an answer that had no effect.
+    pub(crate) fn discard(&self) {
+        let Needs { all, audited } = &mut *self.needs.lock();
+        all.truncate(*audited);
+    }
+
+    /// Records the decisions for an answer that is about to have an effect.
+    pub(crate) fn audit(&self) {
+        let Needs { all, audited } = &mut *self.needs.lock();
+        for (operation, topic) in &all[*audited..] {
+            let (resource, name) = resource(topic.as_deref());
+            let _ = self.permissions.require(*operation, resource, name);
+        }
+        *audited = all.len();
+    }
+}
+
+impl Rights for AuditedRights {
+    fn require(&self, operation: Operation, topic: Option<&str>) -> bool {
+        if !self.permissions.are_unchecked() {
+            let (mut needs, need) = (self.needs.lock(), (operation, topic.map(str::to_owned)));
+            if !needs.all.contains(&need) {
+                needs.all.push(need);
+            }
+        }
+        self.may(operation, topic)
+    }
+
+    fn may(&self, operation: Operation, topic: Option<&str>) -> bool {
+        let (resource, name) = resource(topic);
+        self.permissions.allows(operation, resource, name)
+    }
+}
+
+fn resource(topic: Option<&str>) -> (ResourceType, &str) {
+    topic.map_or((ResourceType::Cluster, CLUSTER_NAME), |topic| (ResourceType::Topic, topic))
+}

@@ -1,0 +1,304 @@
+//! Runs the requests of the API.
+//!
+//! ```text
+//! pull ─► answer ─► no change: reply
+//!  ▲        │
+//!  │        ▼ under the broker's lock for changes
+//!  │      pull ─► answer again, with the remembered checks ─► append if the log has not grown ─► reply
+//!  │        ▲        │                                           │
+//!  └────────┼────────┘ it needs another check                    │ the log has grown
+//!           └────────────────────────────────────────────────────┘
+//! ```
+//!
+//! Parsing and comparing never happen under the lock, so a costly schema holds up no other change.
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use protocol::acl::Operation;
+use protocol::extension::{CallRegistry, RegistryReply};
+use server::Broker;
+use server::scheduling::{Account, Tenant, WorkQueue};
+use server::schemas::{Caller, SchemaLogError, SchemaService};
+use server::telemetry::choices::Holding;
+use tokio::time::{Instant, sleep};
+
+use crate::api::{Answer, Checks, Context, Cost, Request, Rights, Unchecked, error_reply};
+use crate::replica::{Replica, Snapshot, batch_of};
+use crate::rights::AuditedRights;
+
+/// The time for which a request waits for a leader, or competes with other changes.
+const PATIENCE: Duration = Duration::from_secs(15);
+/// The time after which a read gives up on a new leader, and uses the old copy.
+const FAILOVER: Duration = Duration::from_secs(5);
+/// The pause before the leader is asked again.
+const BACKOFF: Duration = Duration::from_millis(100);
+/// The longest pause, in microseconds, after another broker's change has come first. A random one lets brokers take turns.
+const YIELD_MICROS_MAX: u64 = 2_000;
+/// The numbers of requests that may parse at once: those of all tenants, and those of one.
+const WORKERS: usize = 8;
+const WORKERS_PER_TENANT: usize = 2;
+/// The rate at which a user may append. No storage quota applies to the topic, so compaction must keep up.
+const USER_BYTES_PER_SECOND: f64 = 1e6;
+/// The number of copies of its body that a request holds while it waits.
+const BODY_COPIES: usize = 3;
+/// A tenant that holds no more than this is served however short the budget is.
+const ASSURED_BYTES: usize = 4 << 20;
+
+const TOO_MUCH: &str = "This user has too many requests in progress, or too many unread responses";
+
+/// The right to make a change.
+type Turn = tokio::sync::Mutex<()>;
+
+/// Lets a broker answer the registry's requests. Nothing is loaded or started before the first one.
+pub fn install(broker: &Arc<Broker>) {
+    broker.schema_service().get_or_init(|| {
+        Arc::new(Service {
+            replica: Arc::default(),
+            workers: WorkQueue::with_shares(
+                &broker.platform().workers,
+                WORKERS,
+                WORKERS_PER_TENANT,
+            ),
+            changing: Turn::default(),
+            turns: Mutex::default(),
+        })
+    });
+}
+
+#[derive(Debug)]
+struct Service {
+    replica: Arc<Replica>,
+    workers: WorkQueue,
+    /// Orders this broker's changes, which would otherwise make each other's appends fail.
+    changing: Turn,
+    /// For each tenant with changes, its turn to compete for `changing`.
+    turns: Mutex<BTreeMap<Tenant, Weak<Turn>>>,
+}
+
+/// A request in progress.
+struct Job {
+    broker: Arc<Broker>,
+    tenant: Tenant,
+    request: Request,
+    rights: AuditedRights,
+    /// The principal that pays for new records. An administrator of the cluster has no limit of its own.
+    owner: Option<Arc<str>>,
+    checks: Mutex<Checks>,
+}
+
+/// The reason why an attempt has no reply.
+enum Setback {
+    /// The catalog has changed, so that the remembered checks are not enough.
+    Outdated,
+    Log(SchemaLogError),
+}
+
+impl SchemaService for Service {
+    fn call(
+        self: Arc<Self>,
+        broker: Arc<Broker>,
+        caller: Caller,
+        call: CallRegistry,
+    ) -> BoxFuture<'static, RegistryReply> {
+        Box::pin(async move {
+            let account = broker.accounts().of(&caller.tenant);
+            let bytes = BODY_COPIES * call.body.len();
+            if !has_room(&account, bytes) {
+                return error_reply(42901, TOO_MUCH);
+            }
+            let mut charge = account.charge(Holding::Schemas, bytes);
+            let reply = match Request::parse(&call) {
+                Ok(request) => self.serve(&Job::new(broker, caller, request)).await,
+                Err(reply) => reply,
+            };
+            // Other methods may have made a change, and their replies are not much larger than their requests.
+            if call.method == "GET" && !has_room(&account, reply.body.len()) {
+                return error_reply(42901, TOO_MUCH);
+            }
+            charge.resize(reply.body.len());
+            RegistryReply { body: charge.attach(reply.body), ..reply }
+        })
+    }
+}
+
+impl Service {
+    async fn serve(&self, job: &Arc<Job>) -> RegistryReply {
+        let reply = match self.look_up(job).await {
+            Some(reply) => reply,
+            None => self.persist(job).await,
+        };
+        job.rights.audit();
+        reply
+    }
+
+    /// Answers a lookup by id without asking the leader, if this broker has the schema.
+    async fn look_up(&self, job: &Arc<Job>) -> Option<RegistryReply> {
+        if !job.request.is_by_id() {
+            return None;
+        }
+        let recent = self.replica.recent(&job.broker);
+        self.find(job, recent.filter(|it| !job.request.names_unknown_subject(&it.catalog))?).await
+    }
+
+    /// Makes attempts until one has a reply, or the time is up.
+    async fn persist(&self, job: &Arc<Job>) -> RegistryReply {
+        let began = Instant::now();
+        loop {
+            match self.attempt(job, began + PATIENCE).await {
+                Ok(reply) => return reply,
+                Err(Setback::Log(SchemaLogError::ReadOnly(why))) => return error_reply(42205, why),
+                Err(Setback::Log(SchemaLogError::Unavailable(why))) => {
+                    if let Some(reply) = self.fall_back(job, began.elapsed()).await {
+                        return reply;
+                    }
+                    if began.elapsed() >= PATIENCE {
+                        return error_reply(50004, why);
+                    }
+                    sleep(BACKOFF).await;
+                }
+                Err(Setback::Outdated) if began.elapsed() < PATIENCE => {}
+                Err(Setback::Outdated) => {
+                    return error_reply(50002, "Too many other changes came first; try again");
+                }
+            }
+        }
+    }
+
+    /// Answers from the old copy while there is no leader. Except for an id, it may be outdated, so a failover is awaited first.
+    async fn fall_back(&self, job: &Arc<Job>, waited: Duration) -> Option<RegistryReply> {
+        let is_due = job.request.is_by_id() || (!job.request.may_change() && waited >= FAILOVER);
+        self.find(job, self.replica.current().filter(|_| is_due)?).await
+    }
+
+    /// Returns a reply that has found something. An old copy cannot tell that something does not exist.
+    async fn find(&self, job: &Arc<Job>, old: Arc<Snapshot>) -> Option<RegistryReply> {
+        let Answer { reply, entries } = self.answer(job, old).await.ok()?;
+        (reply.status == 200 && entries.is_empty()).then_some(reply)
+    }
+
+    async fn attempt(&self, job: &Arc<Job>, deadline: Instant) -> Result<RegistryReply, Setback> {
+        let snapshot = self.replica.pull(&job.broker).await?;
+        let bytes = match self.answer(job, snapshot).await? {
+            Answer { reply, entries } if entries.is_empty() => return Ok(reply),
+            Answer { entries, .. } => {
+                entries.iter().flat_map(|it| &it.value).map(Bytes::len).sum::<usize>()
+            }
+        };
+        let _own_turn = self.turn_of(&job.tenant).lock_owned().await;
+        if job.owner.is_some() {
+            sleep(Duration::from_secs_f64(bytes as f64 / USER_BYTES_PER_SECOND)).await;
+        }
+        let _turn = self.changing.lock().await;
+        self.change(job, deadline).await
+    }
+
+    async fn answer(&self, job: &Arc<Job>, snapshot: Arc<Snapshot>) -> Result<Answer, Unchecked> {
+        match job.request.cost(&snapshot.catalog) {
+            Cost::ById | Cost::Small => job.answer(&snapshot, false),
+            Cost::Large => {
+                let own = Arc::clone(job);
+                self.workers.run(&job.tenant, move || own.answer(&snapshot, false)).await
+            }
+        }
+    }
+
+    /// Decides a change on the newest copy, and appends it.
+    async fn change(&self, job: &Arc<Job>, deadline: Instant) -> Result<RegistryReply, Setback> {
+        let broker = &job.broker;
+        while Instant::now() < deadline {
+            let (own, snapshot) = (Arc::clone(job), self.replica.pull(broker).await?);
+            let cursor = snapshot.cursor;
+            let answered = broker.blocking(move |_| own.answer(&snapshot, true)).await;
+            let Answer { reply, entries } = answered.unwrap_or(Err(Unchecked))?;
+            if entries.is_empty() {
+                return Ok(reply);
+            }
+            job.rights.audit();
+            match broker.append_schema_log(cursor, batch_of(&entries, broker.date())).await {
+                Ok(true) => {
+                    if job.request.is_deletion() {
+                        // Lookups by id do not ask the leader, and would still find the schema.
+                        drop(self.replica.pull(broker).await);
+                    }
+                    return Ok(reply);
+                }
+                Ok(false) => {}
+                // The append may have happened. A second deletion of the latest version would then delete another one.
+                Err(SchemaLogError::Unavailable(why)) if job.request.is_deletion() => {
+                    let why = format!("The deletion may or may not have happened: {why}");
+                    return Ok(error_reply(50002, why));
+                }
+                Err(error) => return Err(error.into()),
+            }
+            sleep(Duration::from_micros(broker.platform().random.seed() % YIELD_MICROS_MAX)).await;
+        }
+        Err(Setback::Outdated)
+    }
+
+    fn turn_of(&self, tenant: &Tenant) -> Arc<Turn> {
+        let mut turns = self.turns.lock();
+        turns.get(tenant).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let turn = Arc::default();
+            turns.retain(|_, turn| turn.strong_count() > 0);
+            turns.insert(tenant.clone(), Arc::downgrade(&turn));
+            turn
+        })
+    }
+}
+
+fn has_room(account: &Account, bytes: usize) -> bool {
+    let held = account.held(Holding::Schemas);
+    held <= ASSURED_BYTES || account.can_keep(held + bytes)
+}
+
+impl Job {
+    fn new(broker: Arc<Broker>, caller: Caller, request: Request) -> Arc<Self> {
+        let Caller { tenant, permissions } = caller;
+        let principal = permissions.principal().map(Arc::from);
+        let rights = AuditedRights::new(permissions);
+        let owner = principal.filter(|_| !rights.may(Operation::Alter, None));
+        Arc::new(Self { broker, tenant, request, rights, owner, checks: Mutex::default() })
+    }
+
+    fn answer(&self, snapshot: &Snapshot, is_frozen: bool) -> Result<Answer, Unchecked> {
+        let config = self.broker.config();
+        let context = Context {
+            catalog: &snapshot.catalog,
+            rights: &self.rights,
+            owner: self.owner.as_ref(),
+            losses: snapshot.losses,
+            bytes_max: config.schemas.max_bytes,
+            bytes_per_owner_max: config.schemas.max_bytes_per_user,
+            cluster_id: self.broker.cluster_id(),
+        };
+        let mut checks = self.checks.lock();
+        checks.set_frozen(is_frozen);
+        self.rights.discard();
+        // The libraries were not written for hostile schemas.
+        let answer = catch_unwind(AssertUnwindSafe(|| self.request.answer(&context, &mut checks)));
+        checks.release();
+        answer.unwrap_or_else(|_| {
+            let why =
+                "The registry failed to process this request; the broker's log has the details";
+            Ok(Answer { reply: error_reply(50001, why), entries: Vec::new() })
+        })
+    }
+}
+
+impl From<SchemaLogError> for Setback {
+    fn from(error: SchemaLogError) -> Self {
+        Self::Log(error)
+    }
+}
+
+impl From<Unchecked> for Setback {
+    fn from(_: Unchecked) -> Self {
+        Self::Outdated
+    }
+}

@@ -1,0 +1,14 @@
+//! CallRegistry: answers a request of the schema registry's REST API, with the login of the connection.
+
+use super::prelude::*;
+use crate::schemas::Caller;
+
+impl Handler for CallRegistry {
+    const ON_CONTROLLERS: bool = false;
+    const NEEDS: &str = "as for the same request over HTTP";
+
+    async fn handle(self, from: Sender) -> Result<RegistryReply, ApiError> {
+        let Sender { broker, tenant, permissions, .. } = from;
+        Ok(broker.call_registry(Caller { tenant, permissions }, self).await)
+    }
+}

@@ -1,0 +1,122 @@
+//! The leader's side of an append. Neither a full disk nor a storage quota prevents it, because the registry has its own limits.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::controller::ApiError;
+use engine::metadata::Image;
+use engine::partition::{AllReplicas, Awaited, ProduceError};
+use protocol::ErrorCode;
+use protocol::batch::validate::{Rules, produced};
+use protocol::batch::{RecordBatch, TimestampType};
+use protocol::extension::{AppendSchemaLog, SchemaCursor};
+use protocol::ids::TopicName;
+use storage::producer::Origin;
+use tokio::time::timeout;
+
+use super::{cursor, leader};
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::signal::Signal;
+
+/// The time for which an append waits for the replicas.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// A version of Produce whose rules the batch must follow.
+const PRODUCE_VERSION: i16 = 9;
+
+/// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the request's cursor.
+pub(crate) async fn serve(broker: &Broker, request: AppendSchemaLog) -> Result<bool, ApiError> {
+    // The pass precedes the look at the metadata, so that a switch cannot overlook this append.
+    let _pass = broker.links.switching.gate.read().await;
+    let image = broker.image();
+    if is_held(&image) {
+        return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, "its link is being switched"));
+    }
+    if !image.is_registry_topic(TopicName::SCHEMAS) {
+        let message = "its leader does not know yet that the brokers have taken it over";
+        return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, message));
+    }
+    let batch = validated(broker, request.batch)?;
+    append(broker, request.after, batch).await.map_err(leader::refusal)
+}
+
+/// Returns whether a link is being switched, and compares the end of the log with its source's.
+fn is_held(image: &Image) -> bool {
+    let linked = image.topic(TopicName::SCHEMAS).and_then(|topic| image.links().topic(topic.id));
+    linked.is_some_and(|linked| linked.state.is_held())
+}
+
+/// Checks a batch like a producer's, since any client may send one in a cluster without an authorizer.
+fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
+    let rules = Rules {
+        produce_version: PRODUCE_VERSION,
+        max_batch_size: AppendSchemaLog::BATCH_BYTES_MAX,
+        compacted: true,
+        timestamp_type: TimestampType::CreateTime,
+        timestamp_before_max_ms: i64::MAX,
+        timestamp_after_max_ms: i64::MAX,
+        now: broker.date(),
+        compression: None,
+        max_unpacked_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
+        unpacked_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
+    };
+    let batch = produced(bytes, &rules).map_err(|it| ApiError::new(it.code, it.message))?.batch;
+    if batch.header().has_producer_id() || batch.header().is_transactional() {
+        let message = "a batch of the registry must not have a producer id";
+        return Err(ApiError::new(ErrorCode::InvalidRecord, message));
+    }
+    Ok(batch)
+}
+
+async fn append(
+    broker: &Broker,
+    after: SchemaCursor,
+    batch: RecordBatch,
+) -> Result<bool, ErrorCode> {
+    let hosted = leader::hosted(broker)?;
+    let config = broker.partitions.resolve_topic(&broker.image(), &hosted.id.topic);
+    let (signal, bytes) = (Signal::after(1), batch.size_in_bytes());
+    let all = AllReplicas {
+        min_insync_replicas: config.min_insync_replicas,
+        silence: broker.peers.silence(),
+        waiter: signal.waker(),
+    };
+    let produced = {
+        let mut partition = hosted.lock()?;
+        partition.leader()?;
+        if cursor::find(&partition, after) != Some(partition.offsets().end) {
+            return Ok(false);
+        }
+        let origin = Origin::Client { verified: false };
+        hosted.write(|| partition.produce(vec![batch], broker.date(), origin, Some(all)))
+    };
+    let produced = produced.map_err(|error| match error {
+        ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+        ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),
+    })?;
+    hosted.metrics.bytes_in.add(bytes as u64);
+    let Some(awaited) = produced.awaited else { return Ok(true) };
+    broker.partitions.flush_queue.enqueue(&hosted);
+    let acknowledged = timeout(WAIT_MAX, outcome(broker, &hosted, &awaited, signal)).await;
+    acknowledged.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| true)
+}
+
+/// Waits for the result of an append. The signal is already registered with the partition.
+async fn outcome(
+    broker: &Broker,
+    hosted: &HostedPartition,
+    awaited: &Awaited,
+    mut signal: Arc<Signal>,
+) -> Result<(), ErrorCode> {
+    loop {
+        signal.fired().await;
+        let mut partition = hosted.lock()?;
+        if let Some(outcome) = partition.conclude(awaited, None, broker.date()) {
+            return outcome;
+        }
+        signal = Signal::after(1);
+        partition.park_for(awaited, signal.waker());
+    }
+}

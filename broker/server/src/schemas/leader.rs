@@ -1,0 +1,113 @@
+//! The leader of `_schemas`: how a request reaches it, and how it waits for its replicas.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::controller::{ApiError, ElectLeaders};
+use engine::metadata::TopicRef;
+use engine::partition::{WaiterId, Watch};
+use protocol::ErrorCode;
+use protocol::extension::Extension;
+use protocol::ids::{Offset, PartitionIndex, TopicName};
+use tokio::time::timeout;
+
+use super::SchemaLogError;
+use crate::Broker;
+use crate::logs::hosted::HostedPartition;
+use crate::logs::signal::Signal;
+
+/// The only partition that a registry uses.
+pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
+
+/// The time limit for a request to another node. It exceeds the time for which the leader waits for its replicas.
+pub(super) const CALL_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// Returns whether `_schemas` exists. Another broker may just have created it, so only the controller can deny that.
+pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError> {
+    let exists = || broker.image().topic(TopicName::SCHEMAS).is_some();
+    if exists() {
+        return Ok(true);
+    }
+    // A reply comes only after this broker's image has caught up with the controller's.
+    let nothing = ElectLeaders { unclean: false, partitions: Some(Vec::new()) };
+    broker.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
+    Ok(exists())
+}
+
+/// Sends a request to the leader, or runs `here` if this broker leads. Each task has its own connection.
+pub(super) async fn call<E: Extension>(
+    broker: &Broker,
+    task: &'static str,
+    request: &E,
+    here: impl Future<Output = Result<E::Response, ApiError>>,
+) -> Result<E::Response, SchemaLogError> {
+    let leader = broker.image().partition(TopicName::SCHEMAS, PARTITION).and_then(|it| it.leader);
+    let leader = leader.ok_or_else(|| unavailable("it has no leader"))?;
+    if leader == broker.node_id {
+        return here.await.map_err(|refusal| unavailable(refusal.message));
+    }
+    let call = Box::pin(broker.peers.call_for_task(task, leader, request, 0));
+    let Ok(Ok(reply)) = timeout(CALL_WAIT_MAX, call).await else {
+        return Err(unavailable(format!("its leader, broker {leader}, has not responded")));
+    };
+    reply.content.ok_or_else(|| match reply.error_message {
+        Some(message) => unavailable(message.as_str()),
+        None => unavailable(format!("its leader, broker {leader}, has no registry; upgrade it")),
+    })
+}
+
+pub(super) fn unavailable(why: impl Display) -> SchemaLogError {
+    let name = TopicName::SCHEMAS;
+    SchemaLogError::Unavailable(format!("topic {name} is not available: {why}"))
+}
+
+pub(super) fn unanswered(error: impl Display) -> SchemaLogError {
+    unavailable(format!("the controller has not responded: {error}"))
+}
+
+/// Returns the error with which the leader responds.
+pub(super) fn refusal(code: ErrorCode) -> ApiError {
+    ApiError::new(code, format!("its leader has responded with {code}"))
+}
+
+/// Returns this broker's replica.
+pub(super) fn hosted(broker: &Broker) -> Result<Arc<HostedPartition>, ErrorCode> {
+    let topics = broker.partitions.registry.topics();
+    broker.partitions.find(&topics, TopicRef::Name(TopicName::SCHEMAS), PARTITION).cloned()
+}
+
+/// Waits until the records before `end` are acknowledged, the replica's role has changed, or the time is up.
+pub(super) async fn await_acknowledged(
+    broker: &Broker,
+    hosted: &Arc<HostedPartition>,
+    end: Offset,
+    wait: Duration,
+) -> Result<(), ErrorCode> {
+    let signal = Signal::after(1);
+    let id = {
+        let mut partition = hosted.lock_briefly()?;
+        if partition.leader()?.acknowledged() >= end {
+            return Ok(());
+        }
+        partition.park(Watch::Acknowledged, end, signal.waker())
+    };
+    let _parked = Parked { hosted, id };
+    broker.partitions.flush_queue.enqueue(hosted);
+    timeout(wait, signal.fired()).await.unwrap_or_default();
+    Ok(())
+}
+
+/// A waiter that leaves the partition when its request ends. Otherwise, waiters would add up while a replica is away.
+struct Parked<'a> {
+    hosted: &'a HostedPartition,
+    id: WaiterId,
+}
+
+impl Drop for Parked<'_> {
+    fn drop(&mut self) {
+        if let Some(mut partition) = self.hosted.try_lock() {
+            partition.leave(self.id);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! `sapwood schema delete`: deletes subjects or versions.
+
+use std::io::Write;
+
+use clap::Args;
+use schemas::RegistryError;
+
+use super::endpoint::{Endpoint, RegistryArgs, found};
+use super::stored::Stored;
+use super::subject::{SubjectArg, subject_path, version_path};
+use crate::complete;
+use crate::confirm::ConfirmArgs;
+use crate::failure::{Failure, Outcome};
+use crate::output::counted;
+
+/// The arguments.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  sapwood schema delete orders-value:3            Hide a version; its records still decode
+  sapwood schema delete orders-value --permanent  Erase a subject")]
+pub struct Delete {
+    /// Whole subjects, or single versions
+    #[arg(required = true, value_name = "SUBJECT[:VERSION]", add = complete::subjects())]
+    subjects: Vec<SubjectArg>,
+    /// Erase the schemas, so that consumers can no longer decode their records
+    #[arg(long)]
+    permanent: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    registry: RegistryArgs,
+}
+
+/// A subject or a version that exists.
+struct Doomed {
+    path: String,
+    /// Its name in messages.
+    name: String,
+}
+
+impl Delete {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let endpoint = self.registry.endpoint()?;
+        let (mut all, mut outcome) = (Vec::new(), Outcome::default());
+        for subject in &self.subjects {
+            match self.find(&endpoint, subject).await {
+                Ok(doomed) => all.push(doomed),
+                Err(error) => outcome.failed(endpoint.explain(&subject.name, error).await),
+            }
+        }
+        let manner = if self.permanent { " permanently" } else { "" };
+        if !self.confirm.dry_run && !all.is_empty() {
+            let names = Vec::from_iter(all.iter().map(|it| it.name.as_str())).join(", ");
+            self.confirm.ask_about(&endpoint.name, &format!("delete {names}{manner}?"))?;
+        }
+        for Doomed { path, name } in all {
+            if self.confirm.dry_run {
+                writeln!(out, "would delete {name}{manner}")?;
+                continue;
+            }
+            match self.delete(&endpoint, &path).await {
+                Ok(()) => writeln!(out, "deleted {name}{manner}")?,
+                Err(error) => {
+                    outcome.failed(Failure::from(error).so(format!("cannot delete {name}")));
+                }
+            }
+        }
+        outcome.done()
+    }
+
+    /// Resolves `latest`, so that the version that the user confirms is the one that is deleted.
+    async fn find(
+        &self,
+        endpoint: &Endpoint,
+        subject: &SubjectArg,
+    ) -> Result<Doomed, RegistryError> {
+        let name = &subject.name;
+        let Some(version) = subject.version else {
+            let count = counted(endpoint.versions(name, self.permanent).await?.len(), "version");
+            let path = subject_path(name);
+            return Ok(Doomed { path, name: format!("subject \"{name}\" with {count}") });
+        };
+        let number = Stored::read(endpoint, name, version).await?.version;
+        let path = version_path(name, number);
+        Ok(Doomed { path, name: format!("version {number} of \"{name}\"") })
+    }
+
+    async fn delete(&self, endpoint: &Endpoint, path: &str) -> Result<(), RegistryError> {
+        let soft = endpoint.call("DELETE", path, None).await;
+        if !self.permanent {
+            return soft.map(drop);
+        }
+        // A permanent deletion must follow a soft one, which may have happened earlier.
+        found(soft)?;
+        endpoint.call("DELETE", &format!("{path}?permanent=true"), None).await.map(drop)
+    }
+}

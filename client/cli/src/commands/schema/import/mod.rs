@@ -1,0 +1,132 @@
+//! `sapwood schema import`: copies a running registry, with the same ids and versions.
+//!
+//! A round reads both registries, and writes the difference. So an import keeps no state between runs, and can be repeated.
+
+mod journal;
+mod order;
+mod settings;
+mod snapshot;
+mod target;
+mod versions;
+
+use std::io::Write;
+
+use clap::Args;
+
+use super::endpoint::{Endpoint, RegistryArgs};
+use super::setting::Setting;
+use crate::Signals;
+use crate::args::DurationArg;
+use crate::failure::Failure;
+use crate::terminal::note;
+use journal::Journal;
+use settings::{Findings, Settings};
+use snapshot::Snapshot;
+use target::Target;
+use versions::Versions;
+
+/// The arguments.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  sapwood schema import --from http://old-registry:8081 --dry-run
+  sapwood schema import --from https://USER:PASSWORD@old-registry:8081 --follow
+
+Exit codes: 0 everything is copied, 3 there are conflicts. Other errors have the usual codes.")]
+pub struct Import {
+    /// URL of the registry to copy; it may include USER:PASSWORD@
+    #[arg(long, value_name = "URL")]
+    from: String,
+    /// Keep copying changes until Ctrl-C or SIGTERM
+    #[arg(long, conflicts_with = "dry_run")]
+    follow: bool,
+    /// Pause between two rounds of --follow
+    #[arg(long, value_name = "TIME", default_value = "10s", requires = "follow")]
+    interval: DurationArg,
+    /// Only show what would happen
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    registry: RegistryArgs,
+}
+
+/// An import that is under way.
+struct Importer<'a> {
+    source: Endpoint,
+    target: Target,
+    settings: Settings,
+    journal: Journal<'a>,
+}
+
+impl Import {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let mut importer = Importer {
+            source: self.registry.endpoint_at(&self.from)?,
+            target: Target::new(self.registry.endpoint()?, self.dry_run),
+            settings: Settings::default(),
+            journal: Journal::new(out, self.dry_run),
+        };
+        let mut signals = Signals::with_hangup();
+        let copied = tokio::select! {
+            copied = Box::pin(self.repeat(&mut importer)) => copied,
+            _ = signals.next() => match self.follow && importer.journal.is_complete() {
+                true => Ok(()),
+                false => Err(stopped()),
+            },
+        };
+        let restored = tokio::select! {
+            restored = importer.target.restore_modes() => restored,
+            // A second signal ends the wait for a registry that is down.
+            _ = signals.next() => Err(stopped()),
+        };
+        if let (Err(_), Err(failure)) = (&copied, &restored) {
+            eprintln!("{failure}");
+        }
+        copied.and(restored)?;
+        importer.journal.finish()
+    }
+
+    /// Runs one round, or rounds without end. Only an error in the first one is final.
+    async fn repeat(&self, importer: &mut Importer<'_>) -> Result<(), Failure> {
+        importer.round().await?;
+        if !self.follow {
+            return Ok(());
+        }
+        note(format!("following the {}; Ctrl-C stops", importer.source.name));
+        loop {
+            tokio::time::sleep(self.interval.0).await;
+            let Err(failure) = importer.round().await else { continue };
+            if failure.is_silent() {
+                return Err(failure);
+            }
+            eprintln!("{failure}");
+            importer.journal.note_failure();
+            if let Err(failure) = importer.target.restore_modes().await {
+                eprintln!("{failure}");
+            }
+        }
+    }
+}
+
+impl Importer<'_> {
+    async fn round(&mut self) -> Result<(), Failure> {
+        let Self { source, target, settings, journal } = self;
+        let scopes = snapshot::scopes(source).await?;
+        let wanted = Snapshot::read(source, &scopes).await?.without_inherited_modes();
+        let mut present = Snapshot::read(target.endpoint(), &scopes).await?;
+        target.note_modes(&wanted, &mut present);
+        journal.begin_round();
+        let diverged = Versions::new(&wanted, &present, target, journal).copy().await?;
+        let findings = Findings { wanted: &wanted, present: &present, diverged: &diverged };
+        settings.copy(Setting::Compatibility, findings, target, journal).await?;
+        target.restore_modes().await?;
+        // Modes come last, because a read-only registry refuses all other changes.
+        settings.copy(Setting::Mode, findings, target, journal).await?;
+        journal.end_round();
+        Ok(())
+    }
+}
+
+fn stopped() -> Failure {
+    Failure::failed("stopped before the import was complete").advise("run it again to continue")
+}

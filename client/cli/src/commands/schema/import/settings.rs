@@ -1,0 +1,92 @@
+//! Copying configs and modes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
+use super::journal::Journal;
+use super::snapshot::Snapshot;
+use super::target::Target;
+use crate::commands::schema::setting::{Fields, Setting};
+use crate::failure::Failure;
+
+/// The values on which both registries have agreed in this run. They tell a change of the source from one of the target.
+#[derive(Debug, Default)]
+pub(super) struct Settings {
+    agreed: BTreeMap<(Setting, Option<String>), Fields>,
+}
+
+/// The findings of a round.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Findings<'a> {
+    pub(super) wanted: &'a Snapshot,
+    pub(super) present: &'a Snapshot,
+    /// The subjects that the import leaves alone.
+    pub(super) diverged: &'a BTreeSet<String>,
+}
+
+impl Settings {
+    /// Copies one setting of all scopes.
+    pub(super) async fn copy(
+        &mut self,
+        setting: Setting,
+        findings: Findings<'_>,
+        target: &mut Target,
+        journal: &mut Journal<'_>,
+    ) -> Result<(), Failure> {
+        // The global value comes last, because it may forbid the other changes.
+        for scope in self.changed_scopes(setting, findings).into_iter().rev() {
+            let what = describe(setting, scope.as_deref());
+            let key = (setting, scope);
+            let wanted = findings.wanted.settings.get(&key);
+            let present = findings.present.settings.get(&key);
+            if !holds(present, wanted) {
+                let refusal = match present.is_none() || holds(present, self.agreed.get(&key)) {
+                    true => target.set(setting, key.1.as_deref(), wanted).await?,
+                    false => Some(format!(
+                        "it is {}, but {} in the target",
+                        json!(wanted),
+                        json!(present)
+                    )),
+                };
+                if let Some(why) = refusal {
+                    journal.conflict(&what, &why);
+                    continue;
+                }
+                journal.copied(&format!("{what}: {}", shown(setting, wanted)))?;
+            }
+            match wanted {
+                Some(wanted) => self.agreed.insert(key, wanted.clone()),
+                None => self.agreed.remove(&key),
+            };
+        }
+        Ok(())
+    }
+
+    /// Returns the scopes whose value in the source is not the agreed one.
+    fn changed_scopes(&self, setting: Setting, findings: Findings<'_>) -> BTreeSet<Option<String>> {
+        let wanted = &findings.wanted.settings;
+        let keys = wanted.keys().chain(self.agreed.keys());
+        keys.filter(|key| key.0 == setting && wanted.get(key) != self.agreed.get(key))
+            .map(|(_, scope)| scope.clone())
+            .filter(|scope| scope.as_ref().is_none_or(|it| !findings.diverged.contains(it)))
+            .collect()
+    }
+}
+
+/// Returns whether the target has a value. It may add fields of its own, and leave out those that are `false`.
+fn holds(present: Option<&Fields>, value: Option<&Fields>) -> bool {
+    let (Some(present), Some(value)) = (present, value) else { return present == value };
+    value.iter().all(|(key, field)| present.get(key).map_or(*field == false, |it| it == field))
+}
+
+fn describe(setting: Setting, scope: Option<&str>) -> String {
+    match scope {
+        Some(scope) => format!("the {} of \"{scope}\"", setting.name()),
+        None => format!("the global {}", setting.name()),
+    }
+}
+
+fn shown(setting: Setting, fields: Option<&Fields>) -> &str {
+    fields.and_then(|fields| setting.value(fields)).unwrap_or("the default")
+}

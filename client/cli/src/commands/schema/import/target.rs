@@ -1,0 +1,157 @@
+//! The registry that an import writes to.
+
+use std::collections::BTreeMap;
+
+use schemas::RegistryError;
+use serde_json::json;
+
+use super::snapshot::{Place, Snapshot, is_subject};
+use crate::commands::schema::endpoint::{Endpoint, found};
+use crate::commands::schema::setting::{Fields, Setting};
+use crate::commands::schema::stored::Stored;
+use crate::commands::schema::subject::{subject_path, version_path};
+use crate::failure::Failure;
+
+/// The mode in which a client chooses ids and versions.
+const IMPORT: &str = "IMPORT";
+
+/// The reason why the target has refused one change. The other changes may still succeed.
+pub(super) type Refusal = Option<String>;
+
+/// Makes the changes of an import, unless it is a dry run.
+///
+/// Only the subjects that change get the mode IMPORT, so the clients of the others notice nothing.
+#[derive(Debug)]
+pub(super) struct Target {
+    endpoint: Endpoint,
+    is_dry_run: bool,
+    /// The modes of the subjects at the beginning of the round.
+    modes: BTreeMap<String, Fields>,
+    /// The subjects that may be in the mode IMPORT because of an import, with their earlier modes.
+    opened: BTreeMap<String, Option<Fields>>,
+}
+
+impl Target {
+    pub(super) fn new(endpoint: Endpoint, is_dry_run: bool) -> Self {
+        Self { endpoint, is_dry_run, modes: BTreeMap::new(), opened: BTreeMap::new() }
+    }
+
+    pub(super) fn endpoint(&self) -> &Endpoint {
+        &self.endpoint
+    }
+
+    /// Remembers the modes to restore. An import that was killed has left subjects in the mode IMPORT, which is not their own.
+    pub(super) fn note_modes(&mut self, wanted: &Snapshot, present: &mut Snapshot) {
+        self.modes.clear();
+        present.settings.retain(|key, fields| {
+            let (Setting::Mode, Some(scope)) = key else { return true };
+            let is_left_over = is_subject(scope)
+                && Setting::Mode.value(fields) == Some(IMPORT)
+                && wanted.settings.get(key) != Some(fields);
+            if !is_left_over {
+                self.modes.insert(scope.clone(), fields.clone());
+            } else if !self.is_dry_run {
+                self.opened.entry(scope.clone()).or_default();
+            }
+            !is_left_over
+        });
+    }
+
+    /// Gives each subject its earlier mode again.
+    pub(super) async fn restore_modes(&mut self) -> Result<(), Failure> {
+        while let Some((subject, mode)) = self.opened.first_key_value() {
+            self.write(Setting::Mode, Some(subject), mode.as_ref()).await.map_err(|error| {
+                Failure::from(error)
+                    .so(format!("subjects such as \"{subject}\" may be left in the mode IMPORT"))
+                    .advise("run the import again, which ends that mode")
+            })?;
+            self.opened.pop_first();
+        }
+        Ok(())
+    }
+
+    /// Registers a version with its id.
+    pub(super) async fn register(
+        &mut self,
+        place: &Place,
+        stored: &Stored,
+    ) -> Result<Refusal, Failure> {
+        if self.is_dry_run {
+            return Ok(None);
+        }
+        self.open(&place.subject).await?;
+        let target = format!("{}/versions", subject_path(&place.subject));
+        if let Err(error) = self.endpoint.call("POST", &target, Some(&json!(stored))).await {
+            return refusal(error);
+        }
+        // A registry that already has the schema may answer with its own id and version.
+        let path = version_path(&place.subject, place.version);
+        let copy: Option<Stored> = found(self.endpoint.get(&path).await)?;
+        let is_kept = copy.is_some_and(|copy| copy.id == stored.id);
+        Ok((!is_kept).then(|| "the target has the schema with another id or version".into()))
+    }
+
+    /// Soft-deletes a version.
+    pub(super) async fn delete(&mut self, place: &Place) -> Result<Refusal, Failure> {
+        if self.is_dry_run {
+            return Ok(None);
+        }
+        self.open(&place.subject).await?;
+        let path = version_path(&place.subject, place.version);
+        found(self.endpoint.call("DELETE", &path, None).await).map_or_else(refusal, |_| Ok(None))
+    }
+
+    /// Sets a setting, or removes it.
+    pub(super) async fn set(
+        &mut self,
+        setting: Setting,
+        scope: Option<&str>,
+        fields: Option<&Fields>,
+    ) -> Result<Refusal, Failure> {
+        if self.is_dry_run {
+            return Ok(None);
+        }
+        // The config of a read-only subject cannot change.
+        if let Some(subject) = scope.filter(|it| is_subject(it) && setting != Setting::Mode) {
+            self.open(subject).await?;
+        }
+        self.write(setting, scope, fields).await.map_or_else(refusal, |()| Ok(None))
+    }
+
+    /// Puts a subject into the mode IMPORT.
+    async fn open(&mut self, subject: &str) -> Result<(), Failure> {
+        if self.opened.contains_key(subject) {
+            return Ok(());
+        }
+        // Note it first: the request may take effect even if its response never arrives.
+        self.opened.insert(subject.to_owned(), self.modes.get(subject).cloned());
+        let mode = Setting::Mode.fields(IMPORT);
+        let opened = self.write(Setting::Mode, Some(subject), Some(&mode)).await;
+        if let Err(RegistryError::Refused { status: 400..500, .. }) = opened {
+            self.opened.remove(subject);
+        }
+        let what = format!("cannot put \"{subject}\" into the mode IMPORT");
+        opened.map_err(|error| Failure::from(error).so(what))
+    }
+
+    async fn write(
+        &self,
+        setting: Setting,
+        scope: Option<&str>,
+        fields: Option<&Fields>,
+    ) -> Result<(), RegistryError> {
+        let Some(fields) = fields else { return setting.unset(&self.endpoint, scope).await };
+        // Without `force`, the mode IMPORT would erase the soft-deleted versions.
+        setting.write(&self.endpoint, scope, fields.clone(), setting == Setting::Mode).await
+    }
+}
+
+/// Tells the refusal of one change from an error that ends the round.
+fn refusal(error: RegistryError) -> Result<Refusal, Failure> {
+    match error {
+        RegistryError::Refused { status: 404 | 409 | 413 | 422, code, message, .. } => {
+            Ok(Some(format!("{message} (error {code})")))
+        }
+        other => Err(other.into()),
+    }
+}

@@ -1,0 +1,303 @@
+//! Checks plain JSON against a schema, and encodes it.
+//!
+//! It writes the bytes itself, because `apache-avro` writes maps in a random order. Equal keys of
+//! records must have equal bytes.
+
+use std::{fmt, mem};
+
+use protocol::varint;
+use serde_json::{Map, Value};
+
+use super::DEPTH_MAX;
+use super::logical::Logical;
+use super::scalar;
+use super::types::{Body, Definition, Kind, Record, Type, Types, list};
+
+/// The maximum work for a value, in bytes. Defaults can expand without end, and each branch of a
+/// union is another attempt.
+const WORK_BYTES_MAX: usize = 64 << 20;
+/// The number of bytes that each value counts for, in addition to its text.
+const VALUE_BYTES: usize = 16;
+
+pub(super) fn encode(types: &Types, value: &Value) -> Result<Vec<u8>, String> {
+    let mut encoding = Encoding { types, out: Vec::new(), room: WORK_BYTES_MAX, is_default: false };
+    encoding.value(&types.root, value, 0).map_err(|failure| failure.to_string())?;
+    Ok(encoding.out)
+}
+
+struct Encoding<'a> {
+    types: &'a Types,
+    out: Vec<u8>,
+    /// The work that is left, in bytes.
+    room: usize,
+    /// True within a field's default, which has Avro's own notation.
+    is_default: bool,
+}
+
+enum Failure {
+    /// A part of the value does not fit its type. The path begins at that part.
+    Mismatch {
+        path: Vec<String>,
+        why: String,
+    },
+    TooDeep,
+    TooLarge,
+}
+
+impl Encoding<'_> {
+    fn value(&mut self, of: &Type, value: &Value, depth: usize) -> Result<(), Failure> {
+        if depth > DEPTH_MAX {
+            return Err(Failure::TooDeep);
+        }
+        self.charge(VALUE_BYTES + value.as_str().map_or(0, str::len))?;
+        match (&of.kind, value) {
+            (Kind::Union(branches), _) => self.union(of, branches, value, depth),
+            (Kind::Array(of), Value::Array(items)) => self.array(of, items, depth),
+            (Kind::Map(of), Value::Object(entries)) => self.map(of, entries, depth),
+            (Kind::Named(id), _) => self.named(of, &self.types[*id], value, depth),
+            _ => self.primitive(of, value).ok_or_else(|| self.mismatch(of, value)),
+        }
+    }
+
+    fn primitive(&mut self, of: &Type, value: &Value) -> Option<()> {
+        let out = &mut self.out;
+        match of.kind {
+            Kind::Null => value.as_null()?,
+            Kind::Boolean => out.push(value.as_bool()?.into()),
+            Kind::Int => {
+                varint::write_i32(out, scalar::integer(value, of.logical)?.try_into().ok()?)
+            }
+            Kind::Long => varint::write_i64(out, scalar::integer(value, of.logical)?),
+            Kind::Float => out.extend(scalar::float(value)?.to_le_bytes()),
+            Kind::Double => out.extend(scalar::double(value)?.to_le_bytes()),
+            Kind::String => self.write_bytes(value.as_str()?.as_bytes()),
+            Kind::Bytes => self.bytes(value, of.logical, None).map(|it| self.write_bytes(&it))?,
+            _ => return None,
+        }
+        Some(())
+    }
+
+    fn named(
+        &mut self,
+        of: &Type,
+        definition: &Definition,
+        value: &Value,
+        depth: usize,
+    ) -> Result<(), Failure> {
+        match (&definition.body, value) {
+            (Body::Record(record), Value::Object(entries)) => {
+                self.record(record, entries, depth)?
+            }
+            (Body::Enum(choices), Value::String(symbol)) if choices.has(symbol) => {
+                self.write_count(choices.positions[symbol]);
+            }
+            (Body::Fixed(size), _) => {
+                self.charge(*size)?;
+                let bytes = self.bytes(value, definition.logical, Some(*size));
+                let bytes =
+                    bytes.filter(|it| it.len() == *size).ok_or_else(|| self.mismatch(of, value))?;
+                self.out.extend(bytes);
+            }
+            _ => return Err(self.mismatch(of, value)),
+        }
+        Ok(())
+    }
+
+    fn record(
+        &mut self,
+        record: &Record,
+        entries: &Map<String, Value>,
+        depth: usize,
+    ) -> Result<(), Failure> {
+        for key in entries.keys() {
+            self.charge(VALUE_BYTES + key.len())?;
+            if !self.is_default && !record.positions.contains_key(key) {
+                let known = list(record.fields.iter().map(|field| field.name.as_str()));
+                return Err(self
+                    .fail(format!("the schema has no such field. Use {known}"))
+                    .under(key));
+            }
+        }
+        for field in &record.fields {
+            self.charge(field.name.len())?;
+            let written = match (entries.get(&field.name), &field.default) {
+                (Some(value), _) => self.value(&field.of, value, depth + 1),
+                (None, Some(default)) => self.default(&field.of, default, depth + 1),
+                (None, None) => Err(self.fail("the field is missing, and has no default".into())),
+            };
+            written.map_err(|failure| failure.under(&field.name))?;
+        }
+        Ok(())
+    }
+
+    fn default(&mut self, of: &Type, default: &Value, depth: usize) -> Result<(), Failure> {
+        let was_default = mem::replace(&mut self.is_default, true);
+        let written = self.value(of, default, depth);
+        self.is_default = was_default;
+        written
+    }
+
+    fn array(&mut self, of: &Type, items: &[Value], depth: usize) -> Result<(), Failure> {
+        self.begin_block(items.len());
+        for (index, item) in items.iter().enumerate() {
+            self.value(of, item, depth + 1).map_err(|failure| failure.under(&index.to_string()))?;
+        }
+        self.write_count(0);
+        Ok(())
+    }
+
+    fn map(
+        &mut self,
+        of: &Type,
+        entries: &Map<String, Value>,
+        depth: usize,
+    ) -> Result<(), Failure> {
+        self.begin_block(entries.len());
+        for (key, value) in entries {
+            self.charge(key.len())?;
+            self.write_bytes(key.as_bytes());
+            self.value(of, value, depth + 1).map_err(|failure| failure.under(key))?;
+        }
+        self.write_count(0);
+        Ok(())
+    }
+
+    /// Writes the first branch that takes the plain value, or else the one that `{"type": value}`
+    /// names.
+    fn union(
+        &mut self,
+        of: &Type,
+        branches: &[Type],
+        value: &Value,
+        depth: usize,
+    ) -> Result<(), Failure> {
+        self.charge(branches.len() * VALUE_BYTES)?;
+        let mut attempts: Vec<_> = (0..branches.len()).map(|index| (index, value)).collect();
+        attempts.retain(|(index, _)| value.is_null() == (branches[*index].kind == Kind::Null));
+        if !self.is_default {
+            attempts.sort_by_key(|(index, _)| reluctance(self.types, &branches[*index]));
+        }
+        let wrapped = self.unwrap_branch(branches, value);
+        let is_branch_clear = wrapped.is_some() || attempts.len() == 1;
+        let (start, mut last) = (self.out.len(), None);
+        for (index, value) in attempts.into_iter().chain(wrapped) {
+            self.write_count(index);
+            match self.value(&branches[index], value, depth + 1) {
+                Err(failure @ Failure::Mismatch { .. }) => last = Some(failure),
+                done => return done,
+            }
+            self.out.truncate(start);
+        }
+        Err(last.filter(|_| is_branch_clear).unwrap_or_else(|| self.mismatch(of, value)))
+    }
+
+    /// Returns the branch and the content of `{"type": value}`. A type may be named without its
+    /// namespace.
+    fn unwrap_branch<'v>(&self, branches: &[Type], value: &'v Value) -> Option<(usize, &'v Value)> {
+        let (key, inner) = value.as_object().filter(|it| it.len() == 1)?.iter().next()?;
+        let labels = || branches.iter().map(|branch| self.types.label(branch));
+        let is_short = |label: &str| label.strip_suffix(key).is_some_and(|it| it.ends_with('.'));
+        let index =
+            labels().position(|label| label == key).or_else(|| labels().position(is_short))?;
+        Some((index, inner))
+    }
+
+    fn bytes(
+        &self,
+        value: &Value,
+        logical: Option<Logical>,
+        size: Option<usize>,
+    ) -> Option<Vec<u8>> {
+        if self.is_default {
+            scalar::code_points(value)
+        } else {
+            scalar::bytes(value, logical, size)
+        }
+    }
+
+    /// An empty array or map has only the zero that ends it.
+    fn begin_block(&mut self, count: usize) {
+        if count > 0 {
+            self.write_count(count);
+        }
+    }
+
+    fn write_count(&mut self, count: usize) {
+        varint::write_i64(&mut self.out, count as i64);
+    }
+
+    fn write_bytes(&mut self, bytes: &[u8]) {
+        self.write_count(bytes.len());
+        self.out.extend(bytes);
+    }
+
+    fn mismatch(&mut self, of: &Type, value: &Value) -> Failure {
+        self.fail(format!(
+            "expected {}, but found {}",
+            expectation(self.types, of),
+            scalar::describe(value)
+        ))
+    }
+
+    /// Counts a message as work, because a union may discard many.
+    fn fail(&mut self, why: String) -> Failure {
+        self.charge(why.len()).err().unwrap_or(Failure::Mismatch { path: Vec::new(), why })
+    }
+
+    fn charge(&mut self, bytes: usize) -> Result<(), Failure> {
+        self.room = self.room.checked_sub(bytes).ok_or(Failure::TooLarge)?;
+        Ok(())
+    }
+}
+
+/// Ranks the branches of a union. Types that would round a number, or take a string as bytes, come
+/// last.
+fn reluctance(types: &Types, branch: &Type) -> u8 {
+    match branch.kind {
+        Kind::Double => 1,
+        Kind::Float => 2,
+        Kind::Bytes => 3,
+        Kind::Named(id) if matches!(types[id].body, Body::Fixed(_)) => 3,
+        _ => 0,
+    }
+}
+
+/// Describes the values of a type.
+fn expectation(types: &Types, of: &Type) -> String {
+    let Kind::Named(id) = of.kind else {
+        return of.logical.and_then(Logical::example).unwrap_or_else(|| types.describe(of));
+    };
+    types[id].logical.and_then(Logical::example).unwrap_or_else(|| match &types[id].body {
+        Body::Enum(choices) => {
+            format!("one of {}", list(choices.symbols.iter().map(String::as_str)))
+        }
+        Body::Fixed(size) => format!("{size} bytes, in hexadecimal after 0x"),
+        Body::Record(_) => types.describe(of),
+    })
+}
+
+impl Failure {
+    /// Adds the field, the key or the index under which it happened.
+    fn under(mut self, key: &str) -> Self {
+        if let Self::Mismatch { path, .. } = &mut self {
+            path.push(format!("{key:.200}"));
+        }
+        self
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Mismatch { path, why } if path.is_empty() => f.write_str(why),
+            Self::Mismatch { path, why } => {
+                let path: Vec<_> = path.iter().rev().map(String::as_str).collect();
+                write!(f, "at /{}: {why}", path.join("/"))
+            }
+            Self::TooDeep => write!(f, "the value is nested more than {DEPTH_MAX} levels deep"),
+            Self::TooLarge => {
+                f.write_str("the value is too large to encode, with its defaults and unions")
+            }
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Decodes the keys and values that name their schemas, in Confluent's wire format.
+//!
+//! The data begins with a zero and the schema's id. Newer serializers can put a guid into a header instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::consumer::Record;
+use serde_json::Value;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::model::Format;
+use crate::registry::{Registry, RegistryError, Version, escape};
+use crate::schema::Schema;
+
+/// The number of ids at which the cache is emptied.
+const IDS_MAX: usize = 1_000;
+/// The size of the schemas' texts at which the cache is emptied.
+const BYTES_MAX: usize = 4 << 20;
+/// The memory of a typical parsed schema, as a multiple of its text.
+const PARSED_FACTOR: usize = 8;
+/// The number of unknown ids after which a batch asks for no more. Binary data may begin with a zero by chance.
+const MISSES_MAX: usize = 20;
+/// The time for which the decoder does not repeat a request that has failed.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Limits the schemas that all decoders of a process parse at once.
+static PARSES: Semaphore = Semaphore::const_new(4);
+
+/// The id of a schema.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SchemaId {
+    /// The number that the registry has assigned.
+    Number(i32),
+    /// The hash of the schema, as a UUID.
+    Guid(String),
+}
+
+/// A key or a value, as JSON.
+#[derive(Clone, Debug)]
+pub struct Decoded {
+    /// Its content.
+    pub value: Value,
+    /// The format of its schema.
+    pub format: Format,
+    /// The id of its schema.
+    pub id: SchemaId,
+}
+
+/// Decodes records with the schemas of a registry, which it caches. A clone is cheap.
+#[derive(Clone, Debug)]
+pub struct Decoder {
+    registry: Registry,
+    cache: Arc<BTreeMap<SchemaId, Cached>>,
+    /// The size of the texts in the cache.
+    bytes: usize,
+    /// The time before which the registry is not asked, because it is absent or away.
+    paused_until: Option<Instant>,
+    /// The error of the last request, if the registry was away.
+    failure: Option<Arc<RegistryError>>,
+}
+
+#[derive(Clone, Debug)]
+enum Cached {
+    Known(Arc<Schema>),
+    /// The registry has it, but it cannot be parsed, for this reason.
+    Invalid(String),
+    /// The registry did not show it at this time.
+    Unknown(Instant),
+}
+
+/// A part of a record that can have a schema.
+#[derive(Clone, Copy, Debug)]
+pub enum Part {
+    /// The key.
+    Key,
+    /// The value.
+    Value,
+}
+
+impl Decoder {
+    /// Creates a decoder. It sends no request yet.
+    pub fn new(registry: Registry) -> Self {
+        Self { registry, cache: Arc::default(), bytes: 0, paused_until: None, failure: None }
+    }
+
+    /// Fetches the schemas that these records name. A record whose schema cannot be fetched is not decoded.
+    pub async fn prepare(&mut self, records: &[Record]) {
+        if self.paused_until.is_some_and(|until| Instant::now() < until) {
+            return;
+        }
+        if self.cache.len() >= IDS_MAX || self.bytes >= BYTES_MAX {
+            (self.cache, self.bytes) = (Arc::default(), 0);
+        }
+        (self.paused_until, self.failure) = (None, None);
+        let mut misses = 0;
+        for (id, subject) in self.missing(records) {
+            let cached = match self.fetch(&id, &subject).await {
+                Ok(cached) => cached,
+                Err(RegistryError::Refused { status: 400..500, .. }) => {
+                    Cached::Unknown(Instant::now())
+                }
+                Err(error) => return self.pause(error),
+            };
+            misses += usize::from(matches!(cached, Cached::Unknown(_)));
+            Arc::make_mut(&mut self.cache).insert(id, cached);
+            if misses == MISSES_MAX || self.bytes >= 2 * BYTES_MAX {
+                return;
+            }
+        }
+    }
+
+    /// Returns the reason why schemas that the registry may have were not fetched.
+    pub fn failure(&self) -> Option<&RegistryError> {
+        self.failure.as_deref()
+    }
+
+    /// Returns an estimate of the memory of its schemas, in bytes.
+    pub fn memory_bytes(&self) -> usize {
+        PARSED_FACTOR * self.bytes
+    }
+
+    /// Decodes a record's key. Returns `None` unless it names a known schema, and an error if it does not match that.
+    pub fn key(&self, record: &Record) -> Option<Result<Decoded, String>> {
+        self.decode(Part::Key, record)
+    }
+
+    /// Like [`Self::key`], for the value.
+    pub fn value(&self, record: &Record) -> Option<Result<Decoded, String>> {
+        self.decode(Part::Value, record)
+    }
+
+    /// Returns the record with JSON text in place of its key and its value, if either of them can be decoded.
+    pub fn as_json(&self, record: &Record) -> Option<Record> {
+        let json = |part: Part| {
+            let Decoded { value, format, .. } = self.decode(part, record)?.ok()?;
+            // Parsing rounds long numbers, so JSON stays as it was written, unless it has several lines.
+            let written = part.unframe(record).map(|(_, [_, data])| data);
+            Some(match written.filter(|data| format == Format::Json && !data.contains(&b'\n')) {
+                Some(data) => Bytes::copy_from_slice(data),
+                None => value.to_string().into(),
+            })
+        };
+        let (key, value) = (json(Part::Key), json(Part::Value));
+        (key.is_some() || value.is_some()).then(|| Record {
+            key: key.or_else(|| record.key.clone()),
+            value: value.or_else(|| record.value.clone()),
+            ..record.clone()
+        })
+    }
+
+    fn pause(&mut self, error: RegistryError) {
+        self.paused_until = Some(Instant::now() + RETRY_INTERVAL);
+        self.failure = (!matches!(error, RegistryError::Absent(_))).then(|| Arc::new(error));
+    }
+
+    fn decode(&self, part: Part, record: &Record) -> Option<Result<Decoded, String>> {
+        let (id, payload) = part.unframe(record)?;
+        match self.cache.get(&id)? {
+            Cached::Known(schema) => Some(schema.decode(&payload.concat()).map(|value| Decoded {
+                value,
+                format: schema.format(),
+                id,
+            })),
+            Cached::Invalid(why) => Some(Err(format!("schema {id} cannot be parsed: {why}"))),
+            Cached::Unknown(_) => None,
+        }
+    }
+
+    /// Returns the ids to fetch, in the order of the records. Each has the subject that probably has it.
+    fn missing(&self, records: &[Record]) -> Vec<(SchemaId, String)> {
+        let (mut seen, mut missing) = (BTreeSet::new(), Vec::new());
+        for (record, part) in
+            records.iter().flat_map(|record| [(record, Part::Key), (record, Part::Value)])
+        {
+            let Some((id, _)) = part.unframe(record) else { continue };
+            let is_missing = match self.cache.get(&id) {
+                Some(Cached::Known(_) | Cached::Invalid(_)) => false,
+                Some(Cached::Unknown(at)) => at.elapsed() >= RETRY_INTERVAL,
+                None => true,
+            };
+            if is_missing && missing.len() < IDS_MAX && seen.insert(id.clone()) {
+                missing.push((id, format!("{}-{}", record.partition.topic, part.name())));
+            }
+        }
+        missing
+    }
+
+    async fn fetch(&mut self, id: &SchemaId, subject: &str) -> Result<Cached, RegistryError> {
+        let version = match id {
+            SchemaId::Guid(guid) => self.registry.get(&format!("/schemas/guids/{guid}")).await?,
+            SchemaId::Number(number) => self.fetch_by_number(*number, subject).await?,
+        };
+        let source = self.registry.source(&version).await?;
+        self.bytes += source.bytes();
+        // The job owns the permit, because it continues if this future is dropped.
+        let permit = PARSES.acquire().await;
+        let parse = move || {
+            let _permit = permit;
+            Schema::parse(&source)
+        };
+        Ok(match tokio::task::spawn_blocking(parse).await {
+            Ok(Ok(schema)) => Cached::Known(Arc::new(schema)),
+            Ok(Err(invalid)) => Cached::Invalid(invalid.to_string()),
+            Err(panic) => Cached::Invalid(panic.to_string()),
+        })
+    }
+
+    /// Each context has its own ids, and the subject finds the right one. But a serializer may name its subjects in another way.
+    async fn fetch_by_number(&self, id: i32, subject: &str) -> Result<Version, RegistryError> {
+        match self.registry.get(&format!("/schemas/ids/{id}?subject={}", escape(subject))).await {
+            Err(RegistryError::Refused { status: 400..500, .. }) => {
+                self.registry.get(&format!("/schemas/ids/{id}")).await
+            }
+            found => found,
+        }
+    }
+}
+
+impl Part {
+    /// Returns whether this part of a record may name a schema.
+    pub fn is_framed(self, record: &Record) -> bool {
+        self.unframe(record).is_some()
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        }
+    }
+
+    /// Returns the id that this part of a record names, and the bytes after it: those in the header, and those in the data.
+    fn unframe(self, record: &Record) -> Option<(SchemaId, [&[u8]; 2])> {
+        let (data, header) = match self {
+            Self::Key => (record.key.as_deref()?, "__key_schema_id"),
+            Self::Value => (record.value.as_deref()?, "__value_schema_id"),
+        };
+        match record.headers.iter().rfind(|it| it.key == header) {
+            // Protobuf's indexes follow the id, so they are in the header too.
+            Some(header) => {
+                let (id, indexes) = split_id(header.value.as_deref()?)?;
+                Some((id, [indexes, data]))
+            }
+            None if data.first() == Some(&0) => split_id(data).map(|(id, rest)| (id, [&[], rest])),
+            None => None,
+        }
+    }
+}
+
+fn split_id(data: &[u8]) -> Option<(SchemaId, &[u8])> {
+    match data.split_first()? {
+        (0, rest) => {
+            let (id, rest) = rest.split_first_chunk()?;
+            Some(i32::from_be_bytes(*id))
+                .filter(|id| *id > 0)
+                .map(|id| (SchemaId::Number(id), rest))
+        }
+        (1, rest) => rest
+            .split_first_chunk()
+            .map(|(id, rest)| (SchemaId::Guid(Uuid::from_bytes(*id).to_string()), rest)),
+        _ => None,
+    }
+}
+
+impl fmt::Display for SchemaId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(id) => id.fmt(f),
+            Self::Guid(id) => id.fmt(f),
+        }
+    }
+}
+
+/// Puts the id of a schema before the bytes that it has encoded.
+pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
+    [&[0][..], &id.to_be_bytes(), payload].concat()
+}

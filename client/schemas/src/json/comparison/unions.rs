@@ -1,0 +1,147 @@
+//! The rules for `allOf`, `anyOf`, `oneOf` and lists of types.
+
+use std::collections::{HashMap, VecDeque};
+
+use super::check::Check;
+use super::part::{Branch, Pair};
+use crate::json::facet::Combinator;
+use crate::model::Invalid;
+
+impl<'a> Check<'_, 'a> {
+    /// Returns true if one branch suffices, in a pair where only one side has branches.
+    pub(super) fn reads_through_branch(&mut self) -> bool {
+        let (reader, writer) = (self.reader, self.writer);
+        let (readers, writers) = (reader.branches(), writer.branches());
+        // It asks for all verdicts at once. Otherwise, each failure would repeat this check.
+        let mut is_found = false;
+        if readers.len() == 1 || reader.combinator() != Some(Combinator::All) {
+            readers.iter().for_each(|branch| is_found |= self.reads(branch.part, writer));
+        }
+        if writers.len() == 1 || writer.combinator() == Some(Combinator::All) {
+            writers.iter().for_each(|branch| is_found |= self.reads(reader, branch.part));
+        }
+        is_found
+    }
+
+    /// Compares two parts with branches.
+    pub(super) fn unions(&mut self, reader: Combinator, writer: Combinator) -> Result<(), Invalid> {
+        let (readers, writers) = (self.reader.branches(), self.writer.branches());
+        let is_comparable = reader == writer
+            || reader == Combinator::Any
+            || (writers.len() == 1 && (readers.len() == 1 || reader == Combinator::One))
+            || (readers.len() == 1 && writer == Combinator::All);
+        if !is_comparable {
+            let (reader, writer) = (self.reader.describe(), self.writer.describe());
+            let description = format!(
+                "the {{reader}} schema has {reader}, and the {{writer}} one {writer}. \
+                 Combine them in the same way"
+            );
+            self.fault("", "COMBINED_TYPE_CHANGED", description);
+            return Ok(());
+        }
+        if readers.len() > writers.len() && reader == Combinator::All {
+            let description = "the {reader} schema combines more constraints than the {writer} \
+                 one. Keep the same ones";
+            self.fault("", "PRODUCT_TYPE_EXTENDED", description);
+        }
+        if readers.len() < writers.len() && writer != Combinator::All {
+            let description =
+                "the {reader} schema has fewer alternatives than the {writer} one. Keep them all";
+            self.fault("", "SUM_TYPE_NARROWED", description);
+        }
+        let is_matched = if writers.len() <= readers.len() {
+            self.match_all(&writers, &readers, |check, writer, reader| {
+                check.reads(reader.part, writer.part)
+            })?
+        } else {
+            self.match_all(&readers, &writers, |check, reader, writer| {
+                check.reads(reader.part, writer.part)
+            })?
+        };
+        if !is_matched {
+            let description = "a branch of the {writer} schema has no compatible branch of its \
+                 own in the {reader} one. Change each branch only in compatible \
+                 ways";
+            self.fault("", "COMBINED_TYPE_SUBSCHEMAS_CHANGED", description);
+        }
+        Ok(())
+    }
+
+    /// Returns true if each of `few` can have its own partner among `many`.
+    fn match_all(
+        &mut self,
+        few: &[Branch<'a>],
+        many: &[Branch<'a>],
+        fits: Fits<Self, Branch<'a>>,
+    ) -> Result<bool, Invalid> {
+        let mut matching =
+            Matching { partners: vec![None; few.len()], owners: vec![None; many.len()] };
+        // Most branches do not change. Pairing those first keeps a large union linear.
+        let twins: HashMap<_, _> =
+            many.iter().enumerate().map(|(index, branch)| (branch.likeness, index)).collect();
+        for (index, &branch) in few.iter().enumerate() {
+            if let Some(&twin) = twins.get(&branch.likeness)
+                && fits(self, branch, many[twin])
+            {
+                matching.join(index, twin);
+            }
+        }
+        for index in 0..few.len() {
+            let candidates = |seeker: usize| {
+                self.comparison.steps.take(many.len())?;
+                self.comparison.bytes_left.take(many.len() * size_of::<Pair<'_>>())?;
+                Ok((0..many.len()).filter(|&other| fits(self, few[seeker], many[other])).collect())
+            };
+            if matching.partners[index].is_none() && !matching.extend(index, candidates)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Tells whether two branches can be partners.
+type Fits<C, B> = fn(&mut C, B, B) -> bool;
+
+/// A matching in a bipartite graph, between seekers and candidates.
+struct Matching {
+    /// The candidate of each seeker.
+    partners: Vec<Option<usize>>,
+    /// The seeker of each candidate.
+    owners: Vec<Option<usize>>,
+}
+
+impl Matching {
+    /// Joins two, and returns the seeker's former partner.
+    fn join(&mut self, seeker: usize, candidate: usize) -> Option<usize> {
+        self.owners[candidate] = Some(seeker);
+        self.partners[seeker].replace(candidate)
+    }
+
+    /// Finds a partner for one more seeker, and moves others along an augmenting path if it must.
+    fn extend(
+        &mut self,
+        start: usize,
+        mut candidates: impl FnMut(usize) -> Result<Vec<usize>, Invalid>,
+    ) -> Result<bool, Invalid> {
+        let mut wanted_by = HashMap::new();
+        let mut seekers = VecDeque::from([start]);
+        while let Some(seeker) = seekers.pop_front() {
+            for candidate in candidates(seeker)? {
+                if *wanted_by.entry(candidate).or_insert(seeker) != seeker {
+                    continue;
+                }
+                if let Some(owner) = self.owners[candidate] {
+                    seekers.push_back(owner);
+                    continue;
+                }
+                let mut freed = Some(candidate);
+                while let Some(candidate) = freed {
+                    freed = self.join(wanted_by[&candidate], candidate);
+                }
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

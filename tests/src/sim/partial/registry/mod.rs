@@ -1,0 +1,66 @@
+//! The schema registry keeps its schemas, and never gives one id to two of them (docs/decisions/schema-registry.md).
+//!
+//! [Clients](clients) fill a [ledger], while [faults] strike the brokers. At the end, each broker must agree with the ledger.
+
+mod clients;
+mod faults;
+mod ledger;
+
+use std::cell::RefCell;
+
+use anyhow::Result;
+use client::admin::NewTopic;
+use futures::future::join_all;
+use protocol::ids::TopicName;
+
+use self::clients::Client;
+use super::stage::Stage;
+use crate::sim::shape::Role::{Broker, Controller};
+
+/// One seed in this many has an unclean election.
+pub(super) const CASES: usize = 4;
+
+const CLIENTS: u32 = 4;
+
+const SETTINGS: &[&str] = &[
+    "schema.registry.enable=true",
+    "log.cleaner.backoff.ms=500",
+    "broker.session.timeout.ms=4000",
+    "replica.lag.time.max.ms=4000",
+];
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let is_unclean = case == CASES - 1;
+    let name = if is_unclean { "an unclean election" } else { "clean elections" };
+    stage.start(name, (&[Broker, Broker, Broker, Controller], 1), SETTINGS).await?;
+    let (world, ledger) = (stage.world.clone(), RefCell::default());
+    let brokers = world.shape.brokers();
+    let of = stage.create(eagerly_compacted(), &brokers).await?;
+    let auditor = Client::new(&world, 0, &ledger);
+    Box::pin(auditor.configure(brokers[0])).await?;
+
+    let clients = (1..=CLIENTS).map(|number| Box::pin(Client::new(&world, number, &ledger).work()));
+    tokio::select! {
+        biased;
+        ended = Box::pin(faults::strike_all(stage, &of, is_unclean)) => ended?,
+        _ = join_all(clients) => unreachable!("the clients work until they are dropped"),
+    }
+
+    for broker in brokers {
+        Box::pin(auditor.check_liveness(broker)).await?;
+        if !is_unclean {
+            Box::pin(auditor.check_durability(broker)).await?;
+        }
+    }
+    stage.fault_counts.extend(ledger.borrow().counts());
+    Ok(())
+}
+
+/// Returns a topic for the registry to take over. Its tombstones vanish while a broker is away.
+fn eagerly_compacted() -> NewTopic {
+    NewTopic::new(TopicName::SCHEMAS)
+        .config("cleanup.policy", "compact")
+        .config("segment.ms", "1000")
+        .config("delete.retention.ms", "1000")
+        .config("min.cleanable.dirty.ratio", "0")
+}

@@ -1,0 +1,11 @@
+//! The planted faults of the schema registry (docs/decisions/schema-registry.md).
+
+use super::{By, Planted};
+
+pub(super) const FAULTS: &[Planted] = &[Planted {
+    fault: "the leader appends a schema although the log has grown",
+    by: By::Registry,
+    file: "broker/server/src/schemas/append.rs",
+    place: "«cursor::find(&partition, after) != Some(partition.offsets().end)»",
+    wrong: "false",
+}];

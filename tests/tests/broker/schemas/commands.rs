@@ -1,0 +1,279 @@
+//! `sapwood schema`, and the commands that encode and decode records.
+
+use std::process::Command;
+
+use sapwood_tests::process::{Child, CmdOutput, Sapwood, sapwood_command, wait};
+use serde_json::{Value, json};
+
+use super::{LIMIT, enable};
+
+const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}"#;
+const WITH_CITY: &str = r#"{"type":"record","name":"Order","fields":[
+    {"name":"id","type":"int"},{"name":"city","type":"string","default":""}]}"#;
+/// Two new fields without defaults.
+const INCOMPATIBLE: &str = r#"{"type":"record","name":"Order","fields":[
+    {"name":"id","type":"int"},{"name":"tax","type":"int"},{"name":"tip","type":"int"}]}"#;
+/// It refers to [`ORDER`].
+const BASKET: &str =
+    r#"{"type":"record","name":"Basket","fields":[{"name":"order","type":"Order"}]}"#;
+
+/// A broker with a registry, and a directory for the files of commands.
+struct Desk(Sapwood);
+
+impl Desk {
+    fn new() -> Self {
+        let desk = Self(Sapwood::start_with(enable).expect("a broker"));
+        desk.write("order.avsc", ORDER);
+        desk.write("city.avsc", WITH_CITY);
+        desk.write("incompatible.avsc", INCOMPATIBLE);
+        desk.write("basket.avsc", BASKET);
+        desk
+    }
+
+    fn url(&self) -> String {
+        format!("http://{}", self.0.properties().get("schema.registry.listener"))
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.0.properties().dir().join(name), text).expect("a file");
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = sapwood_command().expect("the binary");
+        command.args(line.split(' ')).args(["-b", &self.0.address().to_string()]);
+        command.current_dir(self.0.properties().dir());
+        command
+    }
+
+    #[track_caller]
+    fn exits(&self, code: i32, line: &str) -> CmdOutput {
+        let output = CmdOutput::by(&mut self.command(line)).expect("sapwood runs");
+        assert_eq!(output.code, Some(code), "{line}:\n{}{}", output.out, output.err);
+        output
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str) -> String {
+        self.exits(0, line).out
+    }
+
+    #[track_caller]
+    fn json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.run(&format!("{line} -o json"))).expect("JSON")
+    }
+
+    /// Returns all versions, with their ids, references and deletions.
+    fn contents(&self) -> Value {
+        self.json("schema list --versions --deleted")
+    }
+
+    /// Returns the compatibility level and the mode, each with its source.
+    fn settings(&self, subject: &str) -> String {
+        self.run(format!("schema config -o csv --no-headers {subject}").trim_end())
+    }
+}
+
+const INHERITED: &str = "compatibility,BACKWARD,inherited\nmode,READWRITE,inherited\n";
+
+#[test]
+fn versions_are_registered_listed_and_compared() {
+    let desk = Desk::new();
+    let first = desk.json("schema register orders-value order.avsc");
+    assert_eq!(first, json!({"subject": "orders-value", "version": 1, "id": 1, "format": "AVRO"}));
+    assert_eq!(desk.json("schema register orders-value city.avsc")["version"], 2);
+    assert_eq!(desk.json("schema register orders-value order.avsc"), first);
+
+    assert_eq!(desk.run("schema list -o name"), "orders-value\n");
+    assert_eq!(desk.json("schema list")[0]["version"], 2);
+    let by_url = format!("schema list --versions --deleted --registry {}", desk.url());
+    assert_eq!(desk.json(&by_url), desk.contents());
+    assert_eq!(desk.json("schema get orders-value:1")["schema"], ORDER);
+    assert_eq!(desk.run("schema get --id 2"), desk.run("schema get orders-value"));
+    let diff = desk.run("schema diff orders-value");
+    assert!(diff.starts_with("--- orders-value:1 (id 1)\n+++ orders-value:2 (id 2)\n"), "{diff}");
+    assert!(diff.lines().any(|line| line.starts_with('+') && line.contains("city")), "{diff}");
+    assert_eq!(desk.json("schema check")["problems"], json!([]));
+
+    let mistyped = desk.exits(3, "schema get order-value").err;
+    assert!(mistyped.contains("did you mean \"orders-value\"?"), "{mistyped}");
+}
+
+#[test]
+fn an_incompatible_schema_gets_every_reason_with_its_path() {
+    let desk = Desk::new();
+    desk.run("schema register orders-value order.avsc");
+    assert_eq!(desk.json("schema check orders-value city.avsc")["compatible"], true);
+    for verb in ["check", "register"] {
+        let output =
+            desk.exits(1, &format!("schema {verb} orders-value incompatible.avsc -o json"));
+        let verdict: Value = serde_json::from_str(&output.out).expect("JSON");
+        let reasons = verdict["reasons"].as_array().expect("a list");
+        assert_eq!(reasons.len(), 2, "{verdict}");
+        assert_ne!(reasons[0]["path"], reasons[1]["path"]);
+    }
+    let changed = desk.settings("orders-value --compatibility none");
+    assert_eq!(changed, "compatibility,NONE,own\nmode,READWRITE,inherited\n");
+    desk.run("schema register orders-value incompatible.avsc");
+    assert_eq!(desk.settings("orders-value --unset compatibility"), INHERITED);
+}
+
+#[test]
+fn a_deletion_needs_confirmation_and_is_soft_unless_it_is_permanent() {
+    let desk = Desk::new();
+    desk.run("schema register orders-value order.avsc");
+    desk.run("schema register orders-value city.avsc");
+    let before = desk.contents();
+    desk.exits(2, "schema delete orders-value");
+    let planned = desk.run("schema delete orders-value:latest --dry-run");
+    assert_eq!(planned, "would delete version 2 of \"orders-value\"\n");
+    assert_eq!(desk.contents(), before);
+
+    desk.run("schema delete orders-value:2 -y");
+    assert_eq!(desk.contents()[1]["deleted"], true);
+    desk.run("schema get --id 2");
+    desk.run("schema delete orders-value --permanent -y");
+    assert_eq!(desk.contents(), json!([]));
+    desk.exits(3, "schema get --id 2");
+}
+
+#[test]
+fn records_are_encoded_and_then_decoded_before_filters_apply() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    desk.run("schema register orders-value city.avsc");
+    desk.write("key.avsc", r#""int""#);
+    desk.run("schema register ids key.avsc");
+    desk.write("input", "1|{\"id\":1,\"city\":\"Oslo\"}\n2|{\"id\":2,\"city\":\"Rome\"}\n");
+    desk.run("topic produce orders --schema --key-schema ids:1 -k | --file input");
+    desk.write("input", "plain\n");
+    desk.run("topic produce orders --file input");
+
+    let found = desk.run("topic consume orders -e --where city=Rome -f %k|%v");
+    assert_eq!(found, r#"2|{"id":2,"city":"Rome"}"#);
+    assert_eq!(desk.run("topic consume orders -e -o 2"), "plain\n");
+    assert_eq!(desk.run("topic consume orders -n 1 --raw -f %v{hex}"), "000000000102084f736c6f");
+}
+
+#[test]
+fn a_record_that_does_not_fit_is_named_by_its_line_and_field() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    desk.run("schema register orders-value city.avsc");
+    desk.write("input", "{\"id\":1,\"city\":\"Oslo\"}\n{\"id\":2,\"city\":3}\n");
+    let error = desk.exits(1, "topic produce orders --schema --file input").err;
+    assert!(error.contains("line 2") && error.contains("city"), "{error}");
+    assert_eq!(desk.run("topic consume orders -e").lines().count(), 1);
+    desk.exits(3, "topic produce orders --key-schema --file input");
+}
+
+#[test]
+fn a_protobuf_message_is_selected_by_its_name() {
+    let desk = Desk::new();
+    desk.run("topic create events -p 1");
+    let text = r#"syntax = "proto3"; message A { int32 a = 1; } message B { string b = 1; }"#;
+    desk.write("events", text);
+    assert_eq!(desk.json("schema register events-value events")["format"], "PROTOBUF");
+    desk.write("input", "{\"b\":\"x\"}\n");
+    desk.run("topic produce events --schema --message B --file input");
+    assert_eq!(desk.run("topic consume events -e"), "{\"b\":\"x\"}\n");
+}
+
+#[test]
+fn an_import_copies_everything_and_can_be_repeated() {
+    let (old, new) = (Desk::new(), Desk::new());
+    for line in [
+        "register orders order.avsc",
+        "register orders city.avsc",
+        "register baskets basket.avsc --reference Order=orders:1",
+        "register :.staging:orders city.avsc",
+        "register gone incompatible.avsc",
+        "delete orders:2 gone -y",
+        "config --compatibility FORWARD",
+        "config orders --compatibility FULL --mode READONLY",
+    ] {
+        old.run(&format!("schema {line}"));
+    }
+    let import = format!("schema import --from {}", old.url());
+    let planned = new.run(&format!("{import} --dry-run"));
+    assert_eq!(new.contents(), json!([]));
+    assert_eq!(new.run(&import), planned.replace("would copy", "copied"));
+    assert_eq!(new.contents(), old.contents());
+
+    // A killed import leaves this mode behind.
+    new.run("schema config baskets --mode IMPORT --force");
+    assert_eq!(new.run(&import), "nothing to copy\n");
+    for subject in ["", "orders", "baskets", ":.staging:orders"] {
+        assert_eq!(new.settings(subject), old.settings(subject), "{subject}");
+    }
+}
+
+#[test]
+fn an_import_reports_conflicts_and_overwrites_nothing() {
+    let (old, new) = (Desk::new(), Desk::new());
+    old.run("schema register orders order.avsc");
+    old.run("schema register baskets basket.avsc --reference Order=orders");
+    old.run("schema register copies order.avsc");
+    old.run("schema register cities city.avsc");
+    new.run("schema register orders incompatible.avsc");
+    let before = new.run("schema get orders");
+
+    let error = new.exits(3, &format!("schema import --from {}", old.url())).err;
+    for subject in ["orders", "baskets", "copies"] {
+        assert!(error.contains(&format!("conflict: version 1 of \"{subject}\"")), "{error}");
+        assert_eq!(new.settings(subject), INHERITED, "{subject}");
+    }
+    assert_eq!(new.run("schema get orders"), before);
+    assert_eq!(new.run("schema list -o name"), "cities\norders\n");
+}
+
+#[test]
+fn an_import_follows_its_source_until_it_is_stopped() {
+    let (old, new) = (Desk::new(), Desk::new());
+    let line = format!("schema import --from {} --follow --interval 100ms", old.url());
+    let log = new.0.properties().dir().join("import.log");
+    let mut import = Child::start("import", &mut new.command(&line), &log).expect("it starts");
+    for change in [
+        "register orders order.avsc",
+        "register orders city.avsc",
+        "config orders --compatibility FULL",
+        "config orders --compatibility NONE",
+        "delete orders:1 -y",
+    ] {
+        old.run(&format!("schema {change}"));
+        let state = |desk: &Desk| (desk.contents(), desk.settings("orders"));
+        wait::until_slowly(change, LIMIT, || (state(&new) == state(&old)).then_some(()))
+            .expect("it is copied");
+    }
+    import.stop(LIMIT).expect("it ends");
+    assert!(!import.output().contains("conflict"), "{}", import.output());
+    assert_eq!(new.settings("orders"), old.settings("orders"));
+}
+
+#[test]
+fn the_password_in_a_url_is_never_printed() {
+    for (url, code) in [
+        ("http://ann:2468@127.0.0.1:1", 5),
+        ("http://ann:2468/x@127.0.0.1:1", 2),
+        ("ann:2468@127.0.0.1:1", 2),
+    ] {
+        let output = CmdOutput::by_sapwood(&["schema", "import", "--from", url]).expect("it runs");
+        assert_eq!(output.code, Some(code), "{}", output.err);
+        assert!(!output.err.contains("2468") && output.out.is_empty(), "{}", output.err);
+    }
+}
+
+#[test]
+fn long_numbers_survive_a_json_schema() {
+    let (desk, record) = (Desk::new(), "{\"amount\":12345678901234567.89,\"price\":1.10}\n");
+    desk.write("any.json", r#"{"type":"object"}"#);
+    desk.write("records", record);
+    desk.exits(0, "schema register orders-value any.json --type json");
+    desk.exits(0, "topic create orders");
+    desk.exits(0, "topic produce orders --file records --schema");
+    assert_eq!(desk.exits(0, "topic consume orders -o start -e").out, record);
+}
+
+#[test]
+fn an_empty_subject_does_not_stand_for_the_whole_registry() {
+    Desk::new().exits(2, "schema config  --mode READONLY");
+}

@@ -1,0 +1,25 @@
+//! The schema registry on brokers that fail.
+
+use sapwood_tests::sim::PartialFailure::Registry;
+use sapwood_tests::sim::Scale::Partial;
+use sapwood_tests::sim::{assert_repeatable, judge};
+
+#[test]
+fn registered_schemas_keep_their_ids() {
+    let counts = judge("registered_schemas", &(0..8), Partial(Registry));
+    let kinds = ["kept schemas", "purged subjects", "unclean election"];
+    assert!(counts.is_none_or(|all| kinds.iter().all(|kind| all.get(kind) > Some(&0))));
+}
+
+#[test]
+fn a_seed_with_a_registry_gives_the_same_run_each_time() {
+    (2..4).for_each(|seed| assert_repeatable(seed, Partial(Registry)));
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn a_thousand_seeds_pass_with_a_registry() {
+    let counts = judge("registered_schemas", &(0..1_000), Partial(Registry));
+    // Six faults, and two kinds of changes.
+    assert!(counts.is_none_or(|all| all.len() == 8 && all.values().all(|count| *count >= 50)));
+}
