@@ -40,6 +40,7 @@ suites!(
     hostile,
     pipelines,
     queues,
+    schemas,
     search,
     secured,
     startup,
