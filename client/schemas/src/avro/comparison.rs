@@ -28,6 +28,7 @@ pub(super) fn reasons(
         writer,
         steps,
         verdicts: BTreeMap::new(),
+        readable: Vec::new(),
         path: Vec::new(),
         place: Place::Top,
         depth: 0,
@@ -44,6 +45,8 @@ struct Comparison<'a> {
     writer: &'a Types,
     steps: &'a mut Steps,
     verdicts: BTreeMap<(Id, Id), Verdict>,
+    /// The pairs that were found readable, in order. Each may assume the pairs around it.
+    readable: Vec<(Id, Id)>,
     path: Vec<Segment>,
     place: Place<'a>,
     depth: usize,
@@ -124,9 +127,15 @@ impl<'a> Comparison<'a> {
             Some(Verdict::Unreadable) | None => {}
         }
         self.verdicts.insert((reader, writer), Verdict::Readable);
+        let earlier = self.readable.len();
         let mut is_readable = has_name || self.refuse(&Fault::Name(&new.name, &old.name));
         is_readable &= self.bodies(new, old)?;
-        if !is_readable {
+        if is_readable {
+            self.readable.push((reader, writer));
+        } else {
+            for pair in self.readable.drain(earlier..) {
+                self.verdicts.remove(&pair);
+            }
             let verdict = if self.is_probing { Verdict::Unreadable } else { Verdict::Reported };
             self.verdicts.insert((reader, writer), verdict);
         }

@@ -47,6 +47,9 @@ impl Schema {
     pub(crate) fn parse(source: &Source) -> Result<Self, Invalid> {
         let types = parser::parse(source)?;
         text::check_depth(&types)?;
+        if !source.is_stored {
+            text::check_mentions(&types)?;
+        }
         defaults::check(&types)?;
         Ok(Self { types, layout: OnceLock::new() })
     }

@@ -362,3 +362,25 @@ proptest! {
         prop_assert_eq!(of.encode(&of.decode(&bytes).expect("a long")), Ok(bytes));
     }
 }
+
+#[test]
+fn a_mention_that_would_change_its_meaning_is_accepted_only_in_stored_schemas() {
+    let bare = r#"a: {"type":"fixed","name":"X","namespace":"","size":1}"#;
+    let qualified = r#"b: {"type":"fixed","name":"X","size":2}"#;
+    let new = source(&record("n.R", &[bare, qualified, r#"c: ".X""#]), &[]);
+    assert!(matches!(Schema::parse(&new), Err(Invalid::Malformed(why)) if why.contains("\"n.X\"")));
+    assert!(Schema::parse(&Source { is_stored: true, ..new }).is_ok());
+    schema(&record("n.R", &[bare, qualified, r#"c: "X""#]));
+    schema(&record("n.R", &[bare, r#"c: ".X""#]));
+}
+
+#[test]
+fn a_failed_branch_takes_back_the_verdicts_that_assumed_it() {
+    let b = record("B", &[r#"a: ["null","A"]"#]);
+    let a = |x: &str| record("A", &[format!("b: {b}"), format!(r#"x: "{x}""#)]);
+    let top = |f: String| record("T", &[&format!("f: {f}"), r#"g: "B""#]);
+    let reader = top(format!("[{},{}]", a("int"), record("o.A", &[""; 0])));
+    let reasons = compare(&reader, &top(a("string"))).expect("the steps suffice");
+    let paths: Vec<_> = reasons.iter().map(|it| &it.path).collect();
+    assert_eq!(paths, ["/fields/1/type/fields/0/type/1"]);
+}

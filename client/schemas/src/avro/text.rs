@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 use super::DEPTH_MAX;
 use super::logical::Logical;
+use super::name::Name;
 use super::types::{Body, Definition, Field, Id, Kind, Properties, Type, Types};
 use crate::model::{Form, Invalid};
 
@@ -17,8 +18,14 @@ type Object = Map<String, Value>;
 
 /// Returns a schema in a form. Each named type is defined at its first use.
 pub(super) fn json(types: &Types, form: Form) -> Result<Value, Invalid> {
-    let known = if form == Form::Resolved { BTreeSet::new() } else { types.imported.clone() };
-    Writer { types, known, is_normalized: form == Form::Normalized }.any(&types.root, "", 0)
+    Writer::new(types, form).any(&types.root, "", 0)
+}
+
+/// Fails if the stored text would mention a type without a namespace inside a namespace that has a
+/// type of the same name. The mention would then mean the other type.
+pub(super) fn check_mentions(types: &Types) -> Result<(), Invalid> {
+    let rivals = types.definitions.iter().map(|it| it.name.full()).collect();
+    Writer { rivals, ..Writer::new(types, Form::Stored) }.any(&types.root, "", 0).map(drop)
 }
 
 /// Fails unless every form can be written and read again. A chain of names can nest more deeply
@@ -52,9 +59,16 @@ struct Writer<'a> {
     /// The types that need no further definition.
     known: BTreeSet<Id>,
     is_normalized: bool,
+    /// The full names that a mention of another type must not stand for.
+    rivals: BTreeSet<&'a str>,
 }
 
-impl Writer<'_> {
+impl<'a> Writer<'a> {
+    fn new(types: &'a Types, form: Form) -> Self {
+        let known = if form == Form::Resolved { BTreeSet::new() } else { types.imported.clone() };
+        Self { types, known, is_normalized: form == Form::Normalized, rivals: BTreeSet::new() }
+    }
+
     fn any(&mut self, of: &Type, namespace: &str, depth: usize) -> Result<Value, Invalid> {
         if depth > DEPTH_MAX {
             return Err(too_deep());
@@ -78,7 +92,7 @@ impl Writer<'_> {
     fn named(&mut self, id: Id, namespace: &str, depth: usize) -> Result<Value, Invalid> {
         let definition = &self.types[id];
         if !self.known.insert(id) {
-            return Ok(definition.name.within(namespace).into());
+            return self.mention(&definition.name, namespace);
         }
         let mut object = self.heading(definition, namespace);
         match &definition.body {
@@ -98,6 +112,16 @@ impl Writer<'_> {
             self.aliases(&definition.aliases, |it| it.within(definition.name.namespace()));
         put_some(&mut object, "aliases", aliases);
         Ok(object.into())
+    }
+
+    fn mention(&self, name: &Name, namespace: &str) -> Result<Value, Invalid> {
+        if name.namespace().is_empty() && self.rivals.contains(&*format!("{namespace}.{name}")) {
+            return Err(Invalid::Malformed(format!(
+                "the type \"{name}\" has no namespace, so its name would mean \
+                 \"{namespace}.{name}\" in the stored schema. Give it a namespace, or rename it"
+            )));
+        }
+        Ok(name.within(namespace).into())
     }
 
     /// Returns the attributes before the body of a definition.

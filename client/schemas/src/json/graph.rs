@@ -1,7 +1,6 @@
 //! A schema with its references resolved.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Index;
 
 use serde_json::{Map, Value, json};
@@ -9,9 +8,9 @@ use serde_json::{Map, Value, json};
 use super::draft::{Draft, Layout};
 use super::facet::{Facet, Type};
 use super::node::{Child, Node, NodeId, strings};
-use super::pattern;
 use super::resources::{Place, Resources};
 use super::text::{count_values, excerpt};
+use super::{cycle, digest, pattern};
 use crate::model::Invalid;
 
 const NODES_MAX: usize = 50_000;
@@ -30,7 +29,7 @@ impl Graph {
 
     /// Reads the subschemas one by one, so that a chain of references needs no stack.
     ///
-    /// Their keywords are validated, unless a registry has stored the schema before.
+    /// Keywords and cycles are checked, unless a registry has stored the schema before.
     pub(super) fn read(resources: &Resources<'_>, is_stored: bool) -> Result<Self, Invalid> {
         let mut reader = Reader { resources, is_stored, places: Vec::new(), ids: HashMap::new() };
         reader.id_of(resources.root());
@@ -48,6 +47,9 @@ impl Graph {
             })?;
             weight += node.weight;
             nodes.push(node);
+        }
+        if !is_stored {
+            cycle::check(&nodes)?;
         }
         Ok(Self(nodes))
     }
@@ -177,11 +179,7 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let is_branch = matches!(keyword, "allOf" | "anyOf" | "oneOf");
-            let digest = if is_branch {
-                BuildHasherDefault::<DefaultHasher>::new().hash_one(subschema)
-            } else {
-                0
-            };
+            let digest = if is_branch { digest::of(subschema) } else { 0 };
             let id = self.id_of(self.resources.inside(place, subschema));
             node.children.push(Child {
                 keyword: shared.into(),

@@ -4,6 +4,8 @@
 //! The comparison and the validation of values both work on that graph.
 
 mod comparison;
+mod cycle;
+mod digest;
 mod draft;
 mod effort;
 mod facet;

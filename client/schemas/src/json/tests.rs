@@ -256,7 +256,8 @@ fn long_chains_and_exponential_unions_are_compared_but_not_validated() {
             );
             assert!(reader.encode(&Value::Null).is_err_and(|why| why.contains("is too")));
         }
-        assert!(parse(&json!({"$ref": "#"})).encode(&Value::Null).is_err());
+        let cycle = Source { is_stored: true, ..source(r##"{"$ref": "#"}"##) };
+        assert!(Schema::parse(&cycle).expect("it is stored").encode(&Value::Null).is_err());
     });
 }
 
@@ -322,4 +323,30 @@ fn reasons_and_values_are_limited() {
     let zeros = format!("[{}0]", "0,".repeat(500_000));
     assert!(object("null").decode(zeros.as_bytes()).is_err());
     assert!(matches!(Schema::parse(&source(&zeros)), Err(Invalid::TooLarge(_))));
+}
+
+#[test]
+fn only_a_stored_schema_may_have_a_cycle_that_consumes_no_value() {
+    let root = json!({"$ref": "#"});
+    for schema in [
+        json!({"anyOf": [root, {"type": "string"}]}),
+        json!({"allOf": [{"oneOf": [root]}]}),
+        json!({"not": root}),
+        json!({"if": root}),
+        json!({"if": true, "then": root}),
+        json!({"dependencies": {"a": root}}),
+        json!({"items": {"$ref": "#/items"}}),
+        chain(3000, |next| json!({"allOf": [next]}), root.clone()),
+    ] {
+        let new = source(&schema.to_string());
+        assert!(Schema::parse(&new).is_err_and(|why| why.to_string().contains("cycle")));
+        assert!(Schema::parse(&Source { is_stored: true, ..new }).is_ok());
+    }
+}
+
+#[test]
+fn branches_whose_numbers_have_the_same_bits_are_distinct() {
+    let (large, negative) = (json!({"const": u64::MAX}), json!({"const": -1}));
+    let writer = json!({"anyOf": [large, negative]});
+    assert_ne!(reasons(&json!({"anyOf": [large]}), &writer, Policy::Strict), "");
 }

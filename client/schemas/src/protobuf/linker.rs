@@ -144,6 +144,11 @@ impl Linker<'_> {
         };
         let mut pool = self.pool.clone();
         let linked = options::check_cost(&plain, whole.len().saturating_sub(essential_bytes))
+            .and_then(|()| match root.sent {
+                Some(_) => options::check_encoded(&plain, &whole),
+                // The tokens and the nesting of a text were limited before it was parsed.
+                None => Ok(()),
+            })
             .and_then(|()| pool.decode_file_descriptor_proto(whole.as_slice()).map_err(malformed));
         match linked {
             Ok(()) => Ok((pool, true)),

@@ -8,7 +8,9 @@ use prost_reflect::prost_types::{
 };
 use prost_reflect::{DescriptorPool, Kind};
 
-use super::size::limit;
+use super::malformed;
+use super::size::{Size, limit};
+use super::wire::Budget;
 use crate::model::Invalid;
 
 /// The options that affect the encoding of data, or the validity of a file.
@@ -83,6 +85,19 @@ pub(super) fn check_cost(pool: &DescriptorPool, bytes: usize) -> Result<(), Inva
         }
     }
     limit(bytes, "bytes of options with these types", COST_MAX / width)
+}
+
+/// Measures an encoded file with its custom options, whose types only `pool` knows.
+pub(super) fn check_encoded(pool: &DescriptorPool, file: &[u8]) -> Result<(), Invalid> {
+    // A custom option needs `descriptor.proto`.
+    let Some(descriptor) = pool.get_message_by_name("google.protobuf.FileDescriptorProto") else {
+        return Ok(());
+    };
+    let mut budget = Budget::default();
+    budget.take_encoded(&descriptor, file, 0).map_err(|why| {
+        malformed(format!("the descriptor's options cannot be decoded: {why}. Simplify them"))
+    })?;
+    Size::default().add_tokens(budget.values() + budget.packed_items())
 }
 
 fn has_name(option: &UninterpretedOption, name: &str) -> bool {

@@ -447,3 +447,28 @@ fn deep_and_expanding_values_fit_a_small_stack_or_are_refused() {
         }
     });
 }
+
+#[test]
+fn deep_and_long_custom_options_are_refused() {
+    let header = "import 'google/protobuf/descriptor.proto';
+                  message N { optional N n = 1; repeated int32 v = 2; }
+                  extend google.protobuf.FileOptions { optional N n = 5000; }";
+    let plain = BASE64_STANDARD.decode(parse(header).text(Form::Serialized)).expect("base64");
+    let compiled = |depth, count| {
+        let value = (0..depth).fold(delimited(2, &vec![1; count]), |it, _| delimited(1, &it));
+        BASE64_STANDARD.encode([plain.clone(), delimited(8, &delimited(5000, &value))].concat())
+    };
+    let (open, ones, close) = ("n {".repeat(38), "1,".repeat(50_000), "}".repeat(38));
+    let text =
+        format!("{header} option (n){} = {{ {open} v: [{ones}1] {close} }};", ".n".repeat(30));
+    parse(&compiled(30, 100));
+    for (text, why) in [
+        (compiled(90, 50_000), "64 levels of nesting"),
+        (compiled(0, 400_000), "tokens"),
+        (compiled(60, 50_000), "bytes in its normalized text"),
+        (text, "bytes in its normalized text"),
+    ] {
+        let refusal = refusal(&text).to_string();
+        assert!(refusal.contains(why), "{refusal}");
+    }
+}

@@ -14,12 +14,18 @@ pub(super) const VALUE_BYTES: usize = 128;
 pub(super) struct Budget {
     bytes: usize,
     values: usize,
+    packed_items: usize,
 }
 
 impl Budget {
     /// Returns the number of encoded values that it has seen.
     pub(super) fn values(&self) -> usize {
         self.values
+    }
+
+    /// Returns the number of items that it has seen in packed lists. Such a list is one value.
+    pub(super) fn packed_items(&self) -> usize {
+        self.packed_items
     }
 
     /// Takes bytes, or fails if too few are left.
@@ -42,6 +48,11 @@ impl Budget {
         depth: usize,
     ) -> Result<(), String> {
         self.take_fields(Some(message), &mut bytes, depth)
+    }
+
+    fn take_packed(&mut self, items: usize) -> Result<(), String> {
+        self.packed_items += items;
+        self.take(items * VALUE_BYTES)
     }
 
     /// Reads up to the end of the bytes, or of a group. An unknown group has no `message`.
@@ -69,9 +80,9 @@ impl Budget {
                     let mut content = split(bytes, length)?;
                     match inner {
                         Some(_) => self.take_fields(inner, &mut content, depth + 1)?,
-                        None => self.take(
-                            kind.map_or(0, |kind| packed_count(&kind, content)) * VALUE_BYTES,
-                        )?,
+                        None => {
+                            self.take_packed(kind.map_or(0, |it| packed_count(&it, content)))?
+                        }
                     }
                 }
             }

@@ -96,7 +96,7 @@ impl Printer<'_> {
     pub(super) fn fields(&mut self, scope: &str, fields: &[Field]) {
         for field in fields {
             self.text.push(&format!("{} = {}", self.declaration(scope, field), field.number()));
-            self.option_list(&self.field_options(scope, field));
+            self.option_list(&self.field_options(scope, field, &field.options()));
             match field.own_message() {
                 Some(group) if field.shape == Shape::Group => {
                     self.text.open(" {");
@@ -129,16 +129,21 @@ impl Printer<'_> {
         }
     }
 
-    fn field_options(&self, scope: &str, field: &Field) -> Vec<Setting> {
-        let mut options = self.options(scope, &field.options());
+    fn field_options<'a>(
+        &self,
+        scope: &str,
+        field: &Field,
+        declared: &'a DynamicMessage,
+    ) -> Vec<Setting<'a>> {
+        let mut options = self.options(scope, declared);
         options.extend(
-            field.default().map(|value| Setting::new("default", value, field.kind.clone())),
+            field.default().map(|value| Setting::owned("default", value, field.kind.clone())),
         );
         // Compilers fill in the JSON name of every field.
         let proto = field.proto();
         if let Some(name) = proto.json_name.clone().filter(|name| *name != camel_case(proto.name()))
         {
-            options.push(Setting::new("json_name", Value::String(name), Kind::String));
+            options.push(Setting::owned("json_name", Value::String(name), Kind::String));
         }
         self.sort_settings(&mut options);
         options

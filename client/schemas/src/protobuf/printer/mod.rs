@@ -96,7 +96,8 @@ impl Printer<'_> {
         let proto = definition.enum_descriptor_proto();
         let ranges = proto.reserved_range.iter().map(|it| (it.start(), it.end()));
         self.reserved(ranges.collect(), i32::MAX, &proto.reserved_name);
-        let options = self.options(scope, &definition.options());
+        let options = definition.options();
+        let options = self.options(scope, &options);
         self.option_statements(&options);
         // The library lists the values by number. The first declared one is the default.
         let declared =
@@ -161,7 +162,8 @@ impl Printer<'_> {
             stream(method.is_server_streaming()),
             self.type_name(scope, output.full_name()),
         ));
-        let options = self.options(scope, &method.options());
+        let options = method.options();
+        let options = self.options(scope, &options);
         if !options.is_empty() {
             self.text.open(" {");
             self.option_statements(&options);

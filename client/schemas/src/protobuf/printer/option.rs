@@ -1,52 +1,77 @@
 //! Prints options and their values.
 
+use std::borrow::Cow;
+use std::rc::Rc;
+
 use prost_reflect::{DynamicMessage, Kind, MapKey, Value};
 
 use super::Printer;
 use crate::protobuf::options::is_meta;
 
-/// An option, or a field in the value of one.
+/// An option, or a field in the value of one. It borrows its value, because a copy at each level of
+/// nesting would multiply the memory.
 #[derive(Debug)]
-pub(super) struct Setting {
-    name: String,
-    value: Value,
+pub(super) struct Setting<'a> {
+    name: Rc<str>,
+    content: Content<'a>,
     kind: Kind,
 }
 
-impl Setting {
-    /// Names a value. The entries of a map become a sorted list.
-    pub(super) fn new(name: impl Into<String>, value: Value, kind: Kind) -> Self {
-        let value = match (value, &kind) {
-            (Value::Map(entries), Kind::Message(descriptor)) => {
-                let mut entries: Vec<(MapKey, Value)> = entries.into_iter().collect();
-                entries.sort_by(|left, right| left.0.cmp(&right.0));
-                let entries = entries.into_iter().map(|(key, value)| {
-                    let mut entry = DynamicMessage::new(descriptor.clone());
-                    entry.set_field_by_number(1, key.into());
-                    entry.set_field_by_number(2, value);
-                    Value::Message(entry)
-                });
-                Value::List(entries.collect())
-            }
-            (value, _) => value,
-        };
-        Self { name: name.into(), value, kind }
+#[derive(Debug)]
+enum Content<'a> {
+    Value(Cow<'a, Value>),
+    /// An entry of a map.
+    Entry(&'a MapKey, &'a Value),
+}
+
+impl<'a> Setting<'a> {
+    /// Names a single value that is not part of a message.
+    pub(super) fn owned(name: &str, value: Value, kind: Kind) -> Self {
+        Self { name: name.into(), content: Content::Value(Cow::Owned(value)), kind }
+    }
+
+    fn borrowed(name: &str, value: &'a Value, kind: Kind) -> Self {
+        Self { name: name.into(), content: Content::Value(Cow::Borrowed(value)), kind }
     }
 
     /// Returns one setting for each value, because an option cannot be assigned a list.
     fn split(self) -> Vec<Self> {
-        match self.value {
-            Value::List(items) => {
-                items.into_iter().map(|it| Self::new(&self.name, it, self.kind.clone())).collect()
-            }
-            _ => vec![self],
-        }
+        let Content::Value(Cow::Borrowed(value)) = self.content else { return vec![self] };
+        let named = |content| Self { name: self.name.clone(), content, kind: self.kind.clone() };
+        items(value).into_iter().map(named).collect()
     }
+
+    fn sort_key(&self) -> &str {
+        self.name.trim_matches(['(', '.', ')'])
+    }
+}
+
+/// Returns the items of a list, the sorted entries of a map, or else the value itself.
+fn items(value: &Value) -> Vec<Content<'_>> {
+    match value {
+        Value::List(items) => items.iter().map(|it| Content::Value(Cow::Borrowed(it))).collect(),
+        Value::Map(entries) => {
+            let mut entries: Vec<_> = entries.iter().collect();
+            entries.sort_by_key(|(key, _)| *key);
+            entries.into_iter().map(|(key, value)| Content::Entry(key, value)).collect()
+        }
+        _ => vec![Content::Value(Cow::Borrowed(value))],
+    }
+}
+
+/// Lists the key and the value of an entry. Like any message, it omits implicit defaults.
+fn entry_settings<'a>(key: &'a Value, value: &'a Value, kind: &Kind) -> Vec<Setting<'a>> {
+    let Kind::Message(entry) = kind else { return Vec::new() };
+    [(entry.map_entry_key_field(), key), (entry.map_entry_value_field(), value)]
+        .into_iter()
+        .filter(|(field, value)| field.supports_presence() || !value.is_default_for_field(field))
+        .map(|(field, value)| Setting::borrowed(field.name(), value, field.kind()))
+        .collect()
 }
 
 impl Printer<'_> {
     /// Lists the options of a definition: Protobuf's own ones, and then the custom ones.
-    pub(super) fn options(&self, scope: &str, options: &DynamicMessage) -> Vec<Setting> {
+    pub(super) fn options<'a>(&self, scope: &str, options: &'a DynamicMessage) -> Vec<Setting<'a>> {
         let settings = self.settings(options, |name| {
             format!(
                 "({})",
@@ -56,27 +81,27 @@ impl Printer<'_> {
         settings.into_iter().flat_map(Setting::split).collect()
     }
 
-    fn settings(
+    fn settings<'a>(
         &self,
-        message: &DynamicMessage,
+        message: &'a DynamicMessage,
         extension_name: impl Fn(&str) -> String,
-    ) -> Vec<Setting> {
+    ) -> Vec<Setting<'a>> {
         let mut fields: Vec<_> = message.fields().collect();
         fields.sort_by_key(|(field, _)| field.path().last().copied());
         let mut settings = Vec::new();
         for (field, value) in fields {
             let kind = field.kind();
             let group = kind.as_message().filter(|_| field.is_group());
-            settings.push(Setting::new(
+            settings.push(Setting::borrowed(
                 group.map_or(field.name(), |it| it.name()),
-                value.clone(),
+                value,
                 field.kind(),
             ));
         }
         for (extension, value) in message.extensions() {
-            settings.push(Setting::new(
-                extension_name(extension.full_name()),
-                value.clone(),
+            settings.push(Setting::borrowed(
+                &extension_name(extension.full_name()),
+                value,
                 extension.kind(),
             ));
         }
@@ -87,9 +112,7 @@ impl Printer<'_> {
     /// Sorts by name in a normalized text.
     pub(super) fn sort_settings(&self, settings: &mut [Setting]) {
         if self.is_normalized {
-            settings.sort_by_cached_key(|setting| {
-                setting.name.trim_matches(['(', '.', ')']).to_owned()
-            });
+            settings.sort_by(|left, right| left.sort_key().cmp(right.sort_key()));
         }
     }
 
@@ -124,25 +147,33 @@ impl Printer<'_> {
 
     fn setting(&mut self, setting: &Setting, separator: &str) {
         self.text.push(&format!("{}{separator}", setting.name));
-        self.value(&setting.value, &setting.kind);
+        self.content(&setting.content, &setting.kind);
+    }
+
+    fn content(&mut self, content: &Content, kind: &Kind) {
+        match content {
+            Content::Value(value) => self.value(value, kind),
+            Content::Entry(key, value) => {
+                self.aggregate(&entry_settings(&MapKey::clone(key).into(), value, kind))
+            }
+        }
     }
 
     fn value(&mut self, value: &Value, kind: &Kind) {
         match value {
             Value::Message(message) => {
-                let settings = self.settings(message, |name| format!("[{name}]"));
-                self.lines(("{", "}"), &settings, |printer, setting| {
-                    printer.setting(setting, ": ")
-                });
+                self.aggregate(&self.settings(message, |name| format!("[{name}]")))
             }
-            Value::List(items) if self.is_normalized && items.len() == 1 => {
-                self.value(&items[0], kind)
-            }
-            Value::List(items) => {
-                self.lines(("[", "]"), items, |printer, item| printer.value(item, kind))
-            }
+            Value::List(_) | Value::Map(_) => match items(value).as_slice() {
+                [item] if self.is_normalized => self.content(item, kind),
+                items => self.lines(("[", "]"), items, |printer, it| printer.content(it, kind)),
+            },
             _ => self.text.push(&scalar(value, kind)),
         }
+    }
+
+    fn aggregate(&mut self, settings: &[Setting]) {
+        self.lines(("{", "}"), settings, |printer, setting| printer.setting(setting, ": "));
     }
 
     /// Prints items between brackets, one on each line.
