@@ -110,8 +110,7 @@ impl BrokerConfig {
         let zookeeper = Zookeeper::read(&mut reader);
         let remote = Remote::read(&mut reader);
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
-        let registry_tls =
-            schemas.listener.is_secure.then(|| of_registry(&mut reader, &cluster.listeners));
+        let registry_tls = of_registry(&mut reader, &schemas.listener, &cluster.listeners);
         let config = Self {
             cluster,
             node,

@@ -1,7 +1,7 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all listeners.
 
 use super::listener::Listener;
-use super::listeners::{ListenerName, SecurityProtocol};
+use super::listeners::{HttpListener, ListenerName, SecurityProtocol};
 use super::problem::{Problem, Severity};
 use super::reader::Reader;
 use super::rows::{Authorization, ClientAuth, Controller, Network, Tls};
@@ -105,14 +105,30 @@ const REGISTRY: &str = "REGISTRY";
 
 /// Returns the TLS settings of `schema.registry.listener`. A certificate replaces a login there. So the general `ssl.client.auth`
 /// applies only if a listener for clients accepts a certificate alone.
-pub(crate) fn of_registry(reader: &mut Reader<'_>, listeners: &[Listener]) -> Tls {
+pub(crate) fn of_registry(
+    reader: &mut Reader<'_>,
+    own: &HttpListener,
+    listeners: &[Listener],
+) -> Option<Tls> {
     let name = ListenerName::new(REGISTRY);
+    if !own.is_secure {
+        let prefix = name.key("ssl.");
+        let has_keys = reader.layers().statics().iter().any(|(key, _)| key.starts_with(&prefix));
+        if has_keys && own.address.is_some() {
+            reader.report(Problem::error(
+                "schema.registry.listener",
+                format!("it has no TLS, although {prefix}* is set"),
+                "Begin the address with https://",
+            ));
+        }
+        return None;
+    }
     let mut tls = reader.for_listener(&name, Tls::read);
     let has_ssl = |it: &Listener| !it.for_controllers && it.protocol == SecurityProtocol::Ssl;
     if !listeners.iter().any(has_ssl) && !reader.is_set(&name.key("ssl.client.auth")) {
         tls.ssl_client_auth = ClientAuth::None;
     }
-    tls
+    Some(tls)
 }
 
 pub(crate) fn tls(

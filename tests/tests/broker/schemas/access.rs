@@ -88,3 +88,12 @@ async fn a_user_that_fills_its_share_stops_nobody_else_even_after_a_restart() {
     assert!(eve.register("own-value", &large(3)).await.is_err_and(|code| code / 100 == 422));
     ada.register("orders-value", &large(3)).await.expect("ada has her own share");
 }
+
+#[test]
+fn certificates_for_a_port_without_tls_are_refused() {
+    let started = Sapwood::start_with(|properties| {
+        enable(properties);
+        properties.set("listener.name.registry.ssl.client.auth", "required");
+    });
+    assert!(started.is_err_and(|error| format!("{error:#}").contains("https://")));
+}
