@@ -277,3 +277,16 @@ fn long_numbers_survive_a_json_schema() {
 fn an_empty_subject_does_not_stand_for_the_whole_registry() {
     Desk::new().exits(2, "schema config  --mode READONLY");
 }
+
+#[test]
+fn a_long_number_is_rounded_only_for_a_floating_point_field() {
+    let desk = Desk::new();
+    let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":38,"scale":9}"#;
+    desk.write("a.avsc", &format!(r#"{{"type":"record","name":"A","fields":[{{"name":"exact","type":{decimal}}},{{"name":"near","type":"double"}}]}}"#));
+    desk.run("schema register orders-value a.avsc");
+    desk.run("topic create orders");
+    for (exact, code) in [("12.5", 0), ("\"99999999.999999999\"", 0), ("99999999.999999999", 1)] {
+        desk.write("records", &format!("{{\"exact\":{exact},\"near\":0.10000000000000001}}\n"));
+        desk.exits(code, "topic produce orders --file records --schema");
+    }
+}

@@ -1,10 +1,13 @@
 //! Encoding JSON keys and values with schemas from the registry.
 
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 use clap::Args;
 use client::cluster::Cluster;
 use client::producer::Record;
 use client::untrusted::command_line;
+use regex::bytes::{Captures, Regex};
 use schemas::{Format, Registry, Schema, frame};
 
 use crate::commands::schema::endpoint::explain;
@@ -12,6 +15,15 @@ use crate::commands::schema::subject::SubjectArg;
 use crate::complete;
 use crate::failure::Failure;
 use crate::terminal::note;
+
+/// The number of significant digits that a double always keeps.
+const EXACT_DIGITS: usize = 15;
+/// A number that fits neither an integer nor a decimal.
+const ONLY_A_FLOAT: &[u8] = b"1e-40";
+/// Matches the strings and the numbers of valid JSON.
+static TOKENS: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#""(?:[^"\\]|\\.)*"|-?[0-9][0-9.eE+-]*"#).expect("the pattern is valid")
+});
 
 /// The arguments that select schemas.
 #[derive(Debug, Args)]
@@ -121,7 +133,33 @@ impl Encoder {
                 .advise(format!("`{command}` shows the schema"))
         })?;
         // Parsing has rounded any long numbers, so JSON stays as it was written.
-        let is_json = self.schema.format() == Format::Json;
-        Ok(frame(self.id, if is_json { text.trim_ascii() } else { &payload }).into())
+        if self.schema.format() == Format::Json {
+            return Ok(frame(self.id, text.trim_ascii()).into());
+        }
+        if !self.allows_rounding(text) {
+            return Err(Failure::failed(format!("a number in line {line} would be rounded"))
+                .because(format!("it has more than {EXACT_DIGITS} digits, and its field is exact"))
+                .advise("write it as a string, in double quotes"));
+        }
+        Ok(frame(self.id, &payload).into())
     }
+
+    /// Returns whether each number that parsing may have rounded belongs to a floating-point field.
+    fn allows_rounding(&self, text: &[u8]) -> bool {
+        let probe =
+            TOKENS.replace_all(text, |token: &Captures<'_>| match may_be_rounded(&token[0]) {
+                true => ONLY_A_FLOAT.to_vec(),
+                false => token[0].to_vec(),
+            });
+        let fits = |value| self.schema.encode(&value, self.message.as_deref()).is_ok();
+        *probe == *text || serde_json::from_slice(&probe).is_ok_and(fits)
+    }
+}
+
+fn may_be_rounded(token: &[u8]) -> bool {
+    let token = String::from_utf8_lossy(token);
+    let is_exact =
+        token.starts_with('"') || token.parse::<i64>().is_ok() || token.parse::<u64>().is_ok();
+    let mantissa = token.split(['e', 'E']).next().unwrap_or_default();
+    !is_exact && mantissa.replace(['-', '.'], "").trim_matches('0').len() > EXACT_DIGITS
 }
