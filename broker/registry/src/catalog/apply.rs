@@ -101,7 +101,8 @@ impl Catalog {
             return Effect::Filled { bytes: value_bytes };
         }
         // If two of Redpanda's nodes write the same version at once, the first one wins.
-        if is_late && self.version(&version.place).is_some_and(|old| old.id != version.id) {
+        let differs = |old: &Version| old.id != version.id || old.content != version.content;
+        if is_late && self.version(&version.place).is_some_and(differs) {
             return Effect::Ignored;
         }
         let trees = version.content.annotation_memory();
