@@ -5,7 +5,7 @@
 //!
 //! | module | subject |
 //! |---|---|
-//! | `record` | the records of the topic |
+//! | `record`, `part` | the records of the topic, and their batches |
 //! | `catalog` | the subjects, schemas and settings that they describe |
 //! | `api` | the answer to a request, as a pure function of a catalog |
 //! | `replica` | keeps this broker's catalog current |
@@ -14,6 +14,7 @@
 
 mod api;
 mod catalog;
+mod part;
 mod record;
 mod replica;
 mod rights;

@@ -4,20 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use bytes::Bytes;
-use protocol::batch::{BatchBuilder, BatchError, BatchOptions, Header, Record, RecordBatch};
-use protocol::extension::{SchemaCursor, SchemaLogPart};
-use protocol::ids::{Offset, TimestampMs};
+use futures::future::try_join;
+use protocol::extension::SchemaCursor;
 use server::Broker;
 use server::schemas::SchemaLogError;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
 use crate::catalog::Catalog;
-use crate::record::Entry;
-
-/// The header with the principal that pays for a record.
-const OWNER: &str = "sapwood.owner";
+use crate::part::Part;
 
 /// The age of a copy at which a lookup by id starts a pull, for which it does not wait.
 const REFRESH_AGE: Duration = Duration::from_secs(1);
@@ -29,7 +24,7 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Snapshot {
     pub(crate) catalog: Catalog,
     pub(crate) cursor: SchemaCursor,
-    /// See [`SchemaLogPart::losses`].
+    /// See [`protocol::extension::SchemaLogPart::losses`].
     pub(crate) losses: i64,
 }
 
@@ -101,78 +96,48 @@ impl Replica {
 async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapshot, SchemaLogError> {
     let mut is_loading = old.is_none();
     let mut snapshot = old.unwrap_or_default();
+    let mut part = read(broker, snapshot.cursor).await?;
     loop {
-        let part = broker.read_schema_log(snapshot.cursor).await?;
         if part.restarts {
             (snapshot, is_loading) = (Snapshot::default(), true);
         }
-        let (is_complete, is_empty) = (part.is_complete, part.batches.is_empty());
-        let extend = move || (snapshot.extend(&part), snapshot);
-        let has_gap;
-        (has_gap, snapshot) = if is_empty {
-            extend()
-        } else {
-            let extended = broker.platform().workers.run(extend).await;
-            extended.map_err(|panic| SchemaLogError::Unavailable(panic.to_string()))?
-        };
-        if has_gap && !is_loading {
+        if part.has_gap && !is_loading {
             // Compaction has removed records that this copy has never seen. One of them may have been a deletion.
             (snapshot, is_loading) = (Snapshot::default(), true);
-        } else if is_complete {
-            return Ok(snapshot);
+            part = read(broker, snapshot.cursor).await?;
+            continue;
         }
+        let (next, is_complete) = (part.next, part.is_complete);
+        let extended = run(broker, !part.records.is_empty(), move || snapshot.extended(part));
+        if is_complete {
+            return extended.await;
+        }
+        (snapshot, part) = try_join(extended, read(broker, next)).await?;
     }
+}
+
+async fn read(broker: &Arc<Broker>, after: SchemaCursor) -> Result<Part, SchemaLogError> {
+    let part = broker.read_schema_log(after).await?;
+    run(broker, !part.batches.is_empty(), move || Part::decode(after, &part)).await
+}
+
+/// Runs work on a worker if it may be long. Most pulls find nothing new.
+async fn run<T: Send + 'static>(
+    broker: &Broker,
+    is_long: bool,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, SchemaLogError> {
+    if !is_long {
+        return Ok(work());
+    }
+    let done = broker.platform().workers.run(work).await;
+    done.map_err(|panic| SchemaLogError::Unavailable(panic.to_string()))
 }
 
 impl Snapshot {
-    /// Applies the records after the cursor. Returns whether any offset had no record.
-    fn extend(&mut self, part: &SchemaLogPart) -> bool {
-        let (from, mut offsets) = (self.cursor.offset, 0);
-        let mut rest = part.batches.clone();
-        while !rest.is_empty() {
-            let Ok(batch) = RecordBatch::take(&mut rest) else {
-                self.catalog.note_unreadable(part.next.offset - 1);
-                break;
-            };
-            let Ok(records) = intact_records(&batch) else {
-                let offset = batch.header().base_offset.get();
-                self.catalog.note_unreadable(offset.min(part.next.offset - 1).max(from));
-                continue;
-            };
-            for record in records.into_iter().filter(|record| record.offset.get() >= from) {
-                offsets += 1;
-                if !batch.header().is_control() {
-                    self.apply(record);
-                }
-            }
-        }
-        (self.cursor, self.losses) = (part.next, part.losses);
-        offsets < part.next.offset - from
+    fn extended(mut self, part: Part) -> Self {
+        part.records.into_iter().for_each(|record| self.catalog.apply_parsed(record));
+        part.unreadable.into_iter().for_each(|offset| self.catalog.note_unreadable(offset));
+        Self { catalog: self.catalog, cursor: part.next, losses: part.losses }
     }
-
-    fn apply(&mut self, record: Record) {
-        let Record { offset, key, value, headers, .. } = record;
-        let owner = headers.iter().find(|header| header.key == OWNER);
-        let owner =
-            owner.and_then(|header| Some(String::from_utf8_lossy(header.value.as_ref()?).into()));
-        match key {
-            Some(key) => self.catalog.apply(offset.get(), &Entry { key, value, owner }),
-            None => self.catalog.note_unreadable(offset.get()),
-        }
-    }
-}
-
-fn intact_records(batch: &RecordBatch) -> Result<Vec<Record>, BatchError> {
-    batch.verify_crc()?;
-    batch.records()?.collect()
-}
-
-/// Encodes the entries of a change as one batch. There must be at least one.
-pub(crate) fn batch_of(entries: &[Entry], now: TimestampMs) -> Bytes {
-    let mut batch = BatchBuilder::new(BatchOptions::default());
-    for Entry { key, value, owner } in entries {
-        let owner = owner.as_ref().map(|owner| Header::new(OWNER, Some(owner.to_string())));
-        batch.append(now, Some(key), value.as_deref(), owner.as_slice());
-    }
-    batch.build(Offset::ZERO).expect("a change has a record").into_bytes()
 }

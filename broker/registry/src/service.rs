@@ -29,7 +29,8 @@ use server::telemetry::choices::Holding;
 use tokio::time::{Instant, sleep};
 
 use crate::api::{Answer, Checks, Context, Cost, Request, Rights, Unchecked, error_reply};
-use crate::replica::{Replica, Snapshot, batch_of};
+use crate::part::batch_of;
+use crate::replica::{Replica, Snapshot};
 use crate::rights::AuditedRights;
 
 /// The time for which a request waits for a leader, or competes with other changes.

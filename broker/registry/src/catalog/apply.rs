@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::annotations::tree_bytes;
 use super::key::Key;
+use super::parsed::Parsed;
 use super::placeholder::Placeholder;
 use super::{Catalog, Config, Mode, Place, Slot, Version, subject};
 use crate::record::Entry;
@@ -29,8 +30,14 @@ struct DeleteSubjectValue {
 impl Catalog {
     /// Applies the record at `offset`. It accepts anything, and copies the bytes that it keeps.
     pub(crate) fn apply(&mut self, offset: i64, entry: &Entry) {
+        self.apply_parsed(Parsed::new(offset, entry.clone()));
+    }
+
+    /// Like [`Self::apply`], for a record that has been read.
+    pub(crate) fn apply_parsed(&mut self, record: Parsed) {
+        let offset = record.offset;
         self.next_offset = offset.saturating_add(1);
-        if self.apply_readable(offset, entry).is_none() {
+        if self.apply_readable(record).is_none() {
             self.note_unreadable(offset);
         }
     }
@@ -41,13 +48,18 @@ impl Catalog {
     }
 
     /// Returns `None` if the record is unreadable.
-    fn apply_readable(&mut self, offset: i64, entry: &Entry) -> Option<()> {
+    fn apply_readable(&mut self, record: Parsed) -> Option<()> {
+        let Parsed { offset, ref entry, key, version } = record;
         // Old releases of Karapace delete with an empty value.
         let value = entry.value.as_deref().filter(|value| !value.is_empty());
-        match (Key::read(&entry.key)?, value) {
+        match (key?, value) {
             (Key::Slot { slot, sequence }, Some(value)) => {
                 let is_late = sequence.is_some_and(|expected| expected != offset);
-                match self.fill(&slot, value, offset, is_late)? {
+                let effect = match version {
+                    Some(version) => self.fill_version(version, offset, value.len(), is_late),
+                    None => self.fill_setting(&slot, value)?,
+                };
+                match effect {
                     Effect::Filled { bytes } => {
                         self.ledger.fill(slot, entry, SLOT_BYTES + entry.key.len() + bytes);
                     }
@@ -65,12 +77,9 @@ impl Catalog {
         Some(())
     }
 
-    fn fill(&mut self, slot: &Slot, value: &[u8], offset: i64, is_late: bool) -> Option<Effect> {
+    fn fill_setting(&mut self, slot: &Slot, value: &[u8]) -> Option<Effect> {
         match slot {
-            Slot::Version(place) => {
-                let version = Version::read(place.clone(), value, offset, self.version(place))?;
-                Some(self.fill_version(version, value.len(), is_late))
-            }
+            Slot::Version(_) => None,
             Slot::Config(scope) => {
                 let mut config: Config = serde_json::from_slice(value).ok()?;
                 config.other.retain(|name, value| name != "subject" && !value.is_null());
@@ -91,7 +100,13 @@ impl Catalog {
         }
     }
 
-    fn fill_version(&mut self, version: Version, value_bytes: usize, is_late: bool) -> Effect {
+    fn fill_version(
+        &mut self,
+        mut version: Version,
+        offset: i64,
+        value_bytes: usize,
+        is_late: bool,
+    ) -> Effect {
         let (context, name) = subject::split(&version.place.subject);
         if version.id > self.greatest_id(context) {
             self.greatest_ids.insert(context.into(), version.id);
@@ -102,12 +117,18 @@ impl Catalog {
         }
         // If two of Redpanda's nodes write the same version at once, the first one wins.
         let differs = |old: &Version| old.id != version.id || old.content != version.content;
-        if is_late && self.version(&version.place).is_some_and(differs) {
-            return Effect::Ignored;
+        if let Some(old) = self.version(&version.place) {
+            if is_late && differs(old) {
+                return Effect::Ignored;
+            }
+            // Unless the record states a rank, the version keeps that of its first record.
+            if old.id == version.id && version.rank == offset {
+                version.rank = old.rank;
+            }
+            self.remove_version(&version.place);
         }
         let trees = version.content.annotation_memory();
         let bytes = value_bytes + trees + REFERENCE_BYTES * version.content.references.len();
-        self.remove_version(&version.place);
         self.insert_version(version);
         Effect::Filled { bytes }
     }

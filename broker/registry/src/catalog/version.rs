@@ -68,13 +68,8 @@ impl Version {
         self.content.references.iter().map(|reference| reference.target(self.context()))
     }
 
-    /// Reads the value of the record at `offset`, which replaces the version `old`.
-    pub(super) fn read(
-        place: Place,
-        value: &[u8],
-        offset: i64,
-        old: Option<&Self>,
-    ) -> Option<Self> {
+    /// Reads the value of the record at `offset`.
+    pub(super) fn read(place: Place, value: &[u8], offset: i64) -> Option<Self> {
         let fields: Fields<'_> = serde_json::from_slice(value).ok()?;
         let content = Content {
             format: fields.schema_type.as_deref().map_or(Some(Format::Avro), Format::named)?,
@@ -84,8 +79,7 @@ impl Version {
             rules: fields.rule_set,
         };
         let guid = recorded_guid(&fields.other).unwrap_or_else(|| content.guid());
-        let old_rank = old.filter(|old| old.id == fields.id).map(|old| old.rank);
-        let rank = fields.sapwood_rank.or(old_rank).unwrap_or(offset);
+        let rank = fields.sapwood_rank.unwrap_or(offset);
         let (id, is_deleted, other) = (fields.id, fields.deleted, fields.other);
         Some(Self { place, id, guid, content, is_deleted, rank, other })
     }
