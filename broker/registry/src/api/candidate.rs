@@ -164,7 +164,7 @@ fn pin_references(
 }
 
 /// Returns the first of `versions` that we would write as `text`. It gives up when its budget is
-/// spent: the schema then becomes a new version, which harms nobody.
+/// spent: the schema then becomes a new version, which is harmless.
 fn search<'v>(
     call: &mut Call<'_>,
     versions: &[&'v Version],

@@ -135,7 +135,7 @@ impl Catalog {
 
     fn empty(&mut self, slot: &Slot, entry: &Entry) {
         match slot {
-            // A placeholder stays in memory: its id is spent even if somebody deletes its record.
+            // A placeholder stays in memory: its id stays used even if its record is deleted.
             Slot::Version(place) => self.remove_version(place),
             Slot::Config(scope) => _ = self.configs.remove(scope),
             Slot::Mode(scope) => _ = self.modes.remove(scope),

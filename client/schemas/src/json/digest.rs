@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-/// The key is random, so that nobody can prepare two subschemas with one digest.
+/// The key is random, so that an attacker cannot craft two subschemas with the same digest.
 static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// Hashes the text of a subschema, whatever the order of its keys. The result is valid only in this

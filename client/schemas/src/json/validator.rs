@@ -182,7 +182,7 @@ impl<'a> Document<'a> {
                 ("exclusiveMaximum", value.clone())
             }
             "exclusiveMinimum" | "exclusiveMaximum" if value.is_boolean() => return None,
-            // boon divides floats, and finds that 19.99 is no multiple of 0.01.
+            // boon divides floats, and finds that 19.99 is not a multiple of 0.01.
             "multipleOf" if value.as_f64()?.fract() != 0.0 => return None,
             // A format is only a note in the modern drafts. boon's check of a `regex` is quadratic.
             "format" if node.draft.is_modern() || value == "regex" => return None,

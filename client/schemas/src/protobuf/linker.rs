@@ -152,7 +152,7 @@ impl Linker<'_> {
             .and_then(|()| pool.decode_file_descriptor_proto(whole.as_slice()).map_err(malformed));
         match linked {
             Ok(()) => Ok((pool, true)),
-            // Confluent's registry accepts a text with options that nobody has defined.
+            // Confluent's registry accepts a text with undefined options.
             Err(Invalid::Malformed(_)) if root.sent.is_none() => Ok((plain, false)),
             Err(_) if self.source.is_stored => Ok((plain, false)),
             Err(error) => Err(error),

@@ -86,7 +86,7 @@ fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }
 
-/// Divides in decimal, because 0.3 is no multiple of 0.1 in floats.
+/// Divides in decimal, because 0.3 is not a multiple of 0.1 in floats.
 fn is_multiple(number: &Number, factor: &Number) -> bool {
     let (Some((digits, exponent)), Some((divisor @ 1.., factor_exponent))) =
         (decimal(number), decimal(factor))

@@ -18,7 +18,7 @@ use crate::sim::history::Event;
 use crate::sim::partial::stage::PATIENCE;
 use crate::sim::world::World;
 
-/// The subjects that nobody deletes. Only the last one requires compatibility.
+/// The subjects that are never deleted. Only the last one requires compatibility.
 const KEPT: [&str; 3] = ["lenient-a", "lenient-b", "strict"];
 /// The subject that all clients register and delete.
 const CONTESTED: &str = "contested";

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Ledger {
     /// The field of each id that a broker has returned.
     pub(super) fields: BTreeMap<i64, String>,
-    /// The subjects and ids of the registrations that nobody tries to delete.
+    /// The subjects and ids of the registrations that no client tries to delete.
     pub(super) kept: BTreeSet<(String, i64)>,
-    /// The subjects that are deleted permanently, and that nobody registers again.
+    /// The subjects that are deleted permanently, and never registered again.
     pub(super) purged: BTreeSet<String>,
 }
 
