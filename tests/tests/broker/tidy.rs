@@ -1,5 +1,9 @@
 //! Checks rules that the compiler cannot, for the whole workspace.
 
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use sapwood_tests::process::CmdOutput;
 use sapwood_tests::tidy::source::{files, sources, workspace};
 use sapwood_tests::tidy::{assert_none, documents, imports, rings, uncalled, unread, words};
 
@@ -62,6 +66,29 @@ fn pages_mention_only_existing_source_files() {
 #[test]
 fn comments_begin_with_a_noun_phrase_or_a_verb() {
     assert_none(&words::clauses(&files(&["rs"])));
+}
+
+/// Regression test: criterion enabled zerocopy's `derive`, so the tests built every crate above zerocopy a second time.
+#[test]
+fn the_tests_build_each_crate_with_the_same_features_as_cargo_run() {
+    let crates = |flags: &str| -> BTreeSet<String> {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.current_dir(workspace()).args([
+            "tree",
+            "--offline",
+            "--prefix=none",
+            "--format={p} [{f}]",
+        ]);
+        let tree = CmdOutput::by(cargo.args(flags.split(' '))).expect("cargo runs");
+        assert_eq!(tree.code, Some(0), "{}", tree.err);
+        tree.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+    };
+    let (run, test) = (crates("-e normal,build"), crates("--workspace -e normal,build,dev"));
+    let rebuilt: Vec<&String> = run.difference(&test).collect();
+    assert!(
+        rebuilt.is_empty(),
+        "the tests add features to {rebuilt:?}: enable them in broker/Cargo.toml"
+    );
 }
 
 #[test]
