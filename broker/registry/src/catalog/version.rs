@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use schemas::Format;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -104,5 +105,9 @@ impl Version {
 
 /// Returns the guid that another registry has computed, and that its clients may have used.
 fn recorded_guid(fields: &Map<String, Value>) -> Option<Uuid> {
-    ["guid", "md5"].into_iter().find_map(|name| Uuid::try_parse(fields.get(name)?.as_str()?).ok())
+    let text = |name: &str| fields.get(name).and_then(Value::as_str);
+    match text("guid") {
+        Some(guid) => Uuid::try_parse(guid).ok(),
+        None => Uuid::from_slice(&BASE64_STANDARD.decode(text("md5")?).ok()?).ok(),
+    }
 }

@@ -4,9 +4,9 @@ use std::fs;
 
 use sapwood_tests::fixtures::command_line::words;
 use sapwood_tests::process::{CmdOutput, Sapwood, wait};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{LIMIT, compact_away, record, run, start};
+use super::{Api, LIMIT, compact_away, record, run, start};
 
 /// The key of a version, as Confluent's registry, an old Karapace, and Redpanda write it.
 const KEYS: [&str; 3] = [
@@ -53,6 +53,50 @@ async fn the_topic_of_another_registry_keeps_its_ids_and_its_deletions_after_a_c
     }
 }
 
+/// Starts a broker whose topic has this version 1 of the subject `NAME` from another registry.
+fn start_with_version(value: &Value) -> (Sapwood, Api) {
+    let (broker, api) = start();
+    run(&broker, "topic create _schemas -p 1 -c cleanup.policy=compact");
+    assert_eq!(produce(&broker, &format!("{}|{value}\n", KEYS[0])).code, Some(0));
+    (broker, api)
+}
+
+/// Karapace's backups and the output of `kafka-console-consumer.sh` spell a missing or empty value as JSON.
+#[tokio::test]
+async fn a_deletion_from_a_restored_backup_is_readable() {
+    let (broker, api) = start_with_version(&json!({"id": 7, "schema": r#""int""#}));
+    let config = r#"{"keytype":"CONFIG","subject":"NAME","magic":0}"#;
+    let lines =
+        format!("{config}|{{\"compatibilityLevel\":\"FULL\"}}\n{config}|\"\"\n{}|null\n", KEYS[0]);
+    assert_eq!(produce(&broker, &lines).code, Some(0));
+    assert_eq!(api.register("new", &record("new", "int")).await, Ok(8));
+    assert_eq!(api.ask("GET /subjects?deleted=true").await, Ok(json!(["new"])));
+    assert_eq!(api.ask("GET /config/NAME").await, Err(40408));
+}
+
+/// Confluent's registry records the guid, in Base64, if it has encrypted the metadata on which the guid depends.
+#[tokio::test]
+async fn a_schema_keeps_the_guid_that_another_registry_has_recorded() {
+    let value = json!({"id": 7, "md5": "AAECAwQFBgcICQoLDA0ODw==", "schema": r#""int""#});
+    let (_broker, api) = start_with_version(&value);
+    let ids = api.ask("GET /schemas/guids/00010203-0405-0607-0809-0a0b0c0d0e0f/ids").await;
+    assert_eq!(ids, Ok(json!([{"context": ".", "id": 7}])));
+}
+
+#[tokio::test]
+async fn normalization_finds_a_schema_whose_keys_another_registry_has_sorted() {
+    for (format, stored, sent) in [
+        ("AVRO", r#"{"a":1,"b":2,"type":"long"}"#, r#"{"type":"long","b":2,"a":1}"#),
+        ("JSON", r#"{"minimum":1,"type":"integer"}"#, r#"{"type":"integer","minimum":1}"#),
+    ] {
+        let (_broker, api) =
+            start_with_version(&json!({"id": 7, "schemaType": format, "schema": stored}));
+        api.send("PUT /config", Some(&json!({"normalize": true}))).await.expect("a config");
+        let schema = json!({"schemaType": format, "schema": sent});
+        assert_eq!(api.register("NAME", &schema).await, Ok(7), "{format}");
+    }
+}
+
 #[tokio::test]
 async fn clients_cannot_change_the_topic_after_the_first_registration() {
     let (broker, api) = start();
@@ -61,6 +105,7 @@ async fn clients_cannot_change_the_topic_after_the_first_registration() {
     let id = api.register("orders-value", &record("a", "int")).await.expect("an id");
     let refused = produce(&broker, "key|value\n");
     assert!(refused.code != Some(0) && refused.err.contains("registry"), "{refused:?}");
+    assert!(!refused.err.contains("ASCII"), "the topic's name is valid: {refused:?}");
     for command in [
         "topic delete _schemas --yes",
         "topic trim _schemas -o end --yes",
