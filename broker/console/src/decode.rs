@@ -244,9 +244,12 @@ fn unframe(record: &Record, registered: Option<&schemas::Decoder>) -> (Record, O
     let origin = registered.value(record).map(|decoded| {
         let Decoded { value, format, id } = decoded?;
         plain.value = Some(Bytes::from(value.to_string()));
-        Ok(match id {
-            SchemaId::Number(id) => format!("{format}, schema id {id}"),
-            SchemaId::Guid(guid) => format!("{format}, schema {guid}"),
+        Ok(match (&id, registered.guesses().get(&id)) {
+            (_, Some(subject)) => {
+                format!("{format}, schema id {id} of {subject}, which differs in another context")
+            }
+            (SchemaId::Number(id), None) => format!("{format}, schema id {id}"),
+            (SchemaId::Guid(guid), None) => format!("{format}, schema {guid}"),
         })
     });
     (plain, origin)
@@ -258,7 +261,7 @@ fn decode_avro(data: &[u8], schema: Option<&Schema>) -> Result<(Value, String), 
         return Ok((schemas::decode_container(data)?, "Avro container".into()));
     }
     let schema = schema.ok_or(
-        "the value is no container file and names no known schema, so it needs a writer schema",
+        "the value needs a writer schema, because it is not a container file and has no known schema id",
     )?;
     // A plain datum may begin with a zero too. The framing that accounts for every byte is the right one.
     if let [0, a, b, c, d, datum @ ..] = data

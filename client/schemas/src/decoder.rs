@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::consumer::Record;
+use protocol::ids::TopicName;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::model::Format;
+use crate::model::{Format, Source};
 use crate::registry::{Registry, RegistryError, Version, escape};
 use crate::schema::Schema;
 
@@ -56,7 +57,9 @@ pub struct Decoded {
 #[derive(Clone, Debug)]
 pub struct Decoder {
     registry: Registry,
-    cache: Arc<BTreeMap<SchemaId, Cached>>,
+    cache: Arc<BTreeMap<Lookup, Cached>>,
+    /// See [`Self::guesses`].
+    guesses: Arc<BTreeMap<SchemaId, String>>,
     /// The size of the texts in the cache.
     bytes: usize,
     /// The time before which the registry is not asked, because it is absent or away.
@@ -64,6 +67,9 @@ pub struct Decoder {
     /// The error of the last request, if the registry was away.
     failure: Option<Arc<RegistryError>>,
 }
+
+/// An id, and the place where it occurs. Each context has its own ids, so the subject of that place decides on its schema.
+type Lookup = (SchemaId, TopicName, Part);
 
 #[derive(Clone, Debug)]
 enum Cached {
@@ -75,7 +81,7 @@ enum Cached {
 }
 
 /// A part of a record that can have a schema.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
     /// The key.
     Key,
@@ -86,7 +92,8 @@ pub enum Part {
 impl Decoder {
     /// Creates a decoder. It sends no request yet.
     pub fn new(registry: Registry) -> Self {
-        Self { registry, cache: Arc::default(), bytes: 0, paused_until: None, failure: None }
+        let (cache, guesses) = Default::default();
+        Self { registry, cache, guesses, bytes: 0, paused_until: None, failure: None }
     }
 
     /// Fetches the schemas that these records name. A record whose schema cannot be fetched is not decoded.
@@ -95,12 +102,13 @@ impl Decoder {
             return;
         }
         if self.cache.len() >= IDS_MAX || self.bytes >= BYTES_MAX {
-            (self.cache, self.bytes) = (Arc::default(), 0);
+            (self.cache, self.guesses, self.bytes) = Default::default();
         }
         (self.paused_until, self.failure) = (None, None);
         let mut misses = 0;
-        for (id, subject) in self.missing(records) {
-            let cached = match self.fetch(&id, &subject).await {
+        for lookup in self.missing(records) {
+            let (id, topic, part) = &lookup;
+            let cached = match self.fetch(id, &format!("{topic}-{}", part.name())).await {
                 Ok(cached) => cached,
                 Err(RegistryError::Refused { status: 400..500, .. }) => {
                     Cached::Unknown(Instant::now())
@@ -108,7 +116,7 @@ impl Decoder {
                 Err(error) => return self.pause(error),
             };
             misses += usize::from(matches!(cached, Cached::Unknown(_)));
-            Arc::make_mut(&mut self.cache).insert(id, cached);
+            Arc::make_mut(&mut self.cache).insert(lookup, cached);
             if misses == MISSES_MAX || self.bytes >= 2 * BYTES_MAX {
                 return;
             }
@@ -118,6 +126,11 @@ impl Decoder {
     /// Returns the reason why schemas that the registry may have were not fetched.
     pub fn failure(&self) -> Option<&RegistryError> {
         self.failure.as_deref()
+    }
+
+    /// Returns the ids that have different schemas in several contexts, each with the subject whose schema it uses.
+    pub fn guesses(&self) -> &BTreeMap<SchemaId, String> {
+        &self.guesses
     }
 
     /// Returns an estimate of the memory of its schemas, in bytes.
@@ -161,7 +174,7 @@ impl Decoder {
 
     fn decode(&self, part: Part, record: &Record) -> Option<Result<Decoded, String>> {
         let (id, payload) = part.unframe(record)?;
-        match self.cache.get(&id)? {
+        match self.cache.get(&(id.clone(), record.partition.topic.clone(), part))? {
             Cached::Known(schema) => Some(schema.decode(&payload.concat()).map(|value| Decoded {
                 value,
                 format: schema.format(),
@@ -172,20 +185,21 @@ impl Decoder {
         }
     }
 
-    /// Returns the ids to fetch, in the order of the records. Each has the subject that probably has it.
-    fn missing(&self, records: &[Record]) -> Vec<(SchemaId, String)> {
+    /// Returns the ids to fetch, in the order of the records.
+    fn missing(&self, records: &[Record]) -> Vec<Lookup> {
         let (mut seen, mut missing) = (BTreeSet::new(), Vec::new());
         for (record, part) in
             records.iter().flat_map(|record| [(record, Part::Key), (record, Part::Value)])
         {
             let Some((id, _)) = part.unframe(record) else { continue };
-            let is_missing = match self.cache.get(&id) {
+            let lookup = (id, record.partition.topic.clone(), part);
+            let is_missing = match self.cache.get(&lookup) {
                 Some(Cached::Known(_) | Cached::Invalid(_)) => false,
                 Some(Cached::Unknown(at)) => at.elapsed() >= RETRY_INTERVAL,
                 None => true,
             };
-            if is_missing && missing.len() < IDS_MAX && seen.insert(id.clone()) {
-                missing.push((id, format!("{}-{}", record.partition.topic, part.name())));
+            if is_missing && missing.len() < IDS_MAX && seen.insert(lookup.clone()) {
+                missing.push(lookup);
             }
         }
         missing
@@ -197,6 +211,11 @@ impl Decoder {
             SchemaId::Number(number) => self.fetch_by_number(*number, subject).await?,
         };
         let source = self.registry.source(&version).await?;
+        if let SchemaId::Number(number) = id
+            && self.has_rival(*number, subject, &version, &source).await?
+        {
+            Arc::make_mut(&mut self.guesses).insert(id.clone(), version.subject);
+        }
         self.bytes += source.bytes();
         // The job owns the permit, because it continues if this future is dropped.
         let permit = PARSES.acquire().await;
@@ -219,6 +238,29 @@ impl Decoder {
             }
             found => found,
         }
+    }
+
+    /// Returns whether the subject has the id in another context too, with another schema.
+    async fn has_rival(
+        &self,
+        id: i32,
+        subject: &str,
+        used: &Version,
+        source: &Source,
+    ) -> Result<bool, RegistryError> {
+        let prefix = escape(&format!(":*:{subject}"));
+        let target = format!("/subjects?deleted=true&subjectPrefix={prefix}");
+        let names: Vec<String> = self.registry.get(&target).await.or_else(empty_if_refused)?;
+        let suffix = format!(":{subject}");
+        for name in names.iter().filter(|it| it.ends_with(&suffix) && **it != used.subject) {
+            let rival = self.fetch_by_number(id, name).await.or_else(empty_if_refused)?;
+            if rival.subject == *name
+                && self.registry.source(&rival).await.or_else(empty_if_refused)? != *source
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -250,6 +292,13 @@ impl Part {
             None if data.first() == Some(&0) => split_id(data).map(|(id, rest)| (id, [&[], rest])),
             None => None,
         }
+    }
+}
+
+fn empty_if_refused<T: Default>(error: RegistryError) -> Result<T, RegistryError> {
+    match error {
+        RegistryError::Refused { status: 400..500, .. } => Ok(T::default()),
+        error => Err(error),
     }
 }
 

@@ -11,6 +11,7 @@ use apache_avro::util::{max_allocation_bytes, max_decode_recursion_depth};
 use serde_json::{Number, Value};
 
 use super::DEPTH_MAX;
+use super::encoding::Rehearsal;
 use super::layout::Layout;
 use super::logical::Logical;
 use super::types::{Body, Definition, Kind, Type, Types};
@@ -51,6 +52,7 @@ pub(super) fn run(
 pub(super) struct Decoding<'a> {
     types: &'a Types,
     reader: GenericDatumReader<'a>,
+    rehearsal: Rehearsal<'a>,
     /// The number of bytes that may still be output.
     room: usize,
 }
@@ -62,7 +64,7 @@ impl<'a> Decoding<'a> {
         max_allocation_bytes(2 * OUTPUT_BYTES_MAX);
         max_decode_recursion_depth(2 * DEPTH_MAX);
         let reader = GenericDatumReader::builder(layout).build().map_err(explain)?;
-        Ok(Self { types, reader, room: OUTPUT_BYTES_MAX })
+        Ok(Self { types, reader, rehearsal: Rehearsal::new(types), room: OUTPUT_BYTES_MAX })
     }
 
     /// Reads a value from the front of `data`.
@@ -78,7 +80,7 @@ impl<'a> Decoding<'a> {
         self.charge(VALUE_BYTES)?;
         match (&of.kind, datum) {
             (Kind::Union(branches), Datum::Union(index, datum)) => {
-                self.value(branches.get(index as usize).ok_or(MISMATCH)?, *datum, depth + 1)
+                self.union(branches, index as usize, *datum, depth)
             }
             (Kind::Array(of), Datum::Array(items)) => {
                 items.into_iter().map(|item| self.value(of, item, depth + 1)).collect()
@@ -87,6 +89,23 @@ impl<'a> Decoding<'a> {
             (Kind::Named(id), datum) => self.named(&self.types[*id], datum, depth),
             (_, datum) => self.scalar(of.logical, datum),
         }
+    }
+
+    /// Returns `{"type": value}` if the plain value would be encoded as another branch.
+    fn union(
+        &mut self,
+        branches: &[Type],
+        index: usize,
+        datum: Datum,
+        depth: usize,
+    ) -> Result<Value, String> {
+        let branch = branches.get(index).ok_or(MISMATCH)?;
+        let value = self.value(branch, datum, depth + 1)?;
+        if !self.rehearsal.needs_name(branches, index, &value, depth) {
+            return Ok(value);
+        }
+        let label = self.types.label(branch);
+        self.charge(label.len()).map(|()| Value::from_iter([(label, value)]))
     }
 
     fn map(

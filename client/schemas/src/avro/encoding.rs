@@ -25,6 +25,39 @@ pub(super) fn encode(types: &Types, value: &Value) -> Result<Vec<u8>, String> {
     Ok(encoding.out)
 }
 
+/// Finds the values that need the name of their union's branch. All its answers share one limit.
+pub(super) struct Rehearsal<'a>(Encoding<'a>);
+
+impl<'a> Rehearsal<'a> {
+    pub(super) fn new(types: &'a Types) -> Self {
+        Self(Encoding { types, out: Vec::new(), room: WORK_BYTES_MAX / 4, is_default: false })
+    }
+
+    /// Returns whether another branch than `own` would take a plain value, or the limit is reached.
+    pub(super) fn needs_name(
+        &mut self,
+        branches: &[Type],
+        own: usize,
+        value: &Value,
+        depth: usize,
+    ) -> bool {
+        if value.is_null() {
+            return false;
+        }
+        let Self(encoding) = self;
+        let types = encoding.types;
+        let rank = |index: usize| (reluctance(types, &branches[index]), index);
+        let mut earlier = (0..branches.len())
+            .filter(|&index| branches[index].kind != Kind::Null && rank(index) < rank(own));
+        encoding.out.clear();
+        encoding.charge(branches.len()).is_err()
+            || earlier.any(|index| {
+                let written = encoding.value(&branches[index], value, depth + 1);
+                !matches!(written, Err(Failure::Mismatch { .. }))
+            })
+    }
+}
+
 struct Encoding<'a> {
     types: &'a Types,
     out: Vec<u8>,

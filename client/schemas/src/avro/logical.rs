@@ -92,6 +92,9 @@ impl Logical {
 
     /// Reverses `show_number`. Fails for a text that is more precise than the type.
     pub(super) fn read_number(self, text: &str) -> Option<i64> {
+        if self.would_alter(text) {
+            return None;
+        }
         let civil = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
         let (nanoseconds, unit) = match self {
             Self::Date => (civil()?.as_nanosecond(), DAY),
@@ -104,6 +107,17 @@ impl Logical {
         };
         let unit = i128::from(unit);
         i64::try_from(nanoseconds / unit).ok().filter(|_| nanoseconds % unit == 0)
+    }
+
+    /// The library reads second 60 as 59, and drops a zone or a date that the type lacks.
+    fn would_alter(self, text: &str) -> bool {
+        let clock = match self {
+            Self::Time { .. } => text,
+            _ => text.split_once(['T', 't', ' ']).map_or("", |(_, clock)| clock),
+        };
+        let is_bare = !text.contains('[') && clock.chars().all(|it| "0123456789:.,".contains(it));
+        let is_leap_second = clock.replace(':', "").get(4..6) == Some("60");
+        is_leap_second || !(is_bare || matches!(self, Self::Timestamp { .. }))
     }
 
     /// A decimal is a string, because most readers of JSON would round a number. It must fit into

@@ -213,9 +213,18 @@ fn values_have_the_specified_bytes_and_are_decoded_again() {
     let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}"#;
     let wide = r#"{"type":"fixed","name":"D","size":3,"logicalType":"decimal","precision":4}"#;
     let uuid = r#"{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}"#;
+    let twins = format!("[{}]", ["A", "B"].map(|it| record(it, &[r#"a: "int""#])).join(","));
+    let text_or_time = format!(r#"["string",{}]"#, logical("long", "timestamp-millis"));
     let cases: &[(&str, Value, &[u8])] = &[
         (r#"["float","long"]"#, json!(1), b"\x02\x02"),
         (r#"["bytes","string"]"#, json!("a"), b"\x02\x02a"),
+        (r#"["int","long"]"#, json!(1), b"\0\x02"),
+        (r#"["int","long"]"#, json!({"long": 1}), b"\x02\x02"),
+        (r#"["int","long"]"#, json!(1_i64 << 31), b"\x02\x80\x80\x80\x80\x10"),
+        (r#"["string","double"]"#, json!({"double": "NaN"}), b"\x02\0\0\0\0\0\0\xf8\x7f"),
+        (&twins, json!({"a": 1}), b"\0\x02"),
+        (&twins, json!({"B": {"a": 1}}), b"\x02\x02"),
+        (&text_or_time, json!({"long": "1970-01-01T00:00:00Z"}), b"\x02\0"),
         (r#""float""#, json!("-inf"), b"\0\0\x80\xff"),
         (r#"{"type":"map","values":"int"}"#, json!({"a": 1, "b": 2}), b"\x04\x02a\x02\x02b\x04\0"),
         (&logical("int", "date"), json!("1969-12-31"), b"\x01"),
@@ -260,6 +269,23 @@ fn a_value_that_does_not_fit_is_refused_with_its_path() {
         (r#""int""#, json!(1_i64 << 31), "expected int, but found 2147483648"),
     ] {
         assert_eq!(schema(text).encode(&value), Err(why.into()));
+    }
+}
+
+#[test]
+fn a_time_is_refused_if_a_part_of_it_would_be_lost() {
+    for (of, name, text) in [
+        ("long", "local-timestamp-millis", "1970-01-01T00:00:00+02:00"),
+        ("long", "local-timestamp-millis", "1970-01-01T00:00:00[Asia/Tokyo]"),
+        ("long", "timestamp-millis", "2016-12-31T23:59:60Z"),
+        ("int", "time-millis", "00:00:00+02:00"),
+        ("int", "time-millis", "2026-01-31T00:00:00"),
+        ("int", "time-millis", "235960"),
+        ("int", "date", "1970-01-01T00:00:00-02:00"),
+        ("int", "date", "1970-01-01T12:00:00"),
+    ] {
+        let of = schema(&json!({"type": of, "logicalType": name}).to_string());
+        assert!(of.encode(&json!(text)).is_err_and(|why| why.contains("such as")), "{text}");
     }
 }
 

@@ -44,6 +44,10 @@ impl Converter {
     fn message(&mut self, message: &DynamicMessage, depth: usize) -> Result<Json, String> {
         check_depth(depth)?;
         let descriptor = message.descriptor();
+        if let Some(field) = message.unknown_fields().next() {
+            let name = descriptor.full_name();
+            return Err(format!("the schema of {name} has no field {}", field.number()));
+        }
         self.budget.take(4 * descriptor.fields().len())?;
         if descriptor.full_name() == "google.protobuf.Any" {
             return self.any(message, depth);

@@ -341,6 +341,11 @@ fn invalid_values_are_refused() {
     for payload in [&[][..], &[1], &[2, 2], &[4, 0, 0], &[0, 8], &[0, 10, 9]] {
         assert!(schema.decode(payload).is_err(), "{payload:?}");
     }
+    assert_eq!(schema.decode(&[0, 8, 1, 16, 5]), Err("the schema of A has no field 2".into()));
+    for at in ["2026-01-02T03:04:05.0123456789Z", "2016-12-31T23:59:60Z"] {
+        let encoded = parse(ORDER).encode(&json!({ "at": at }), None);
+        assert!(encoded.is_err_and(|why| why.starts_with("the timestamp")), "{at}");
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@
 use prost::Message;
 use prost::encoding::encode_varint;
 use prost_reflect::{
-    Cardinality, DynamicMessage, FileDescriptor, MessageDescriptor, ReflectMessage, Value,
+    Cardinality, DynamicMessage, FileDescriptor, Kind, MessageDescriptor, ReflectMessage, Value,
 };
 use serde_json::Value as Json;
 
@@ -41,6 +41,7 @@ pub(super) fn encode(
         None => file.messages().next().ok_or("the schema has no message")?,
     };
     check_nesting(value, 0)?;
+    check_timestamps(&descriptor, value)?;
     let mut payload = indexes(&descriptor);
     let message = DynamicMessage::deserialize(descriptor.clone(), value)
         .map_err(|error| format!("the value is not a valid {}: {error}", descriptor.full_name()))?;
@@ -93,6 +94,31 @@ fn check_nesting(value: &Json, depth: usize) -> Result<(), String> {
         Json::Object(fields) => {
             fields.values().try_for_each(|field| check_nesting(field, depth + 1))
         }
+        _ => Ok(()),
+    }
+}
+
+/// The library drops the digits after the ninth, and has no second 60.
+fn check_timestamps(of: &MessageDescriptor, value: &Json) -> Result<(), String> {
+    match value {
+        Json::String(text) if of.full_name() == "google.protobuf.Timestamp" => {
+            let fraction = text.split_once('.').map_or("", |(_, fraction)| fraction);
+            if text.contains(":60") || fraction.bytes().take_while(u8::is_ascii_digit).count() > 9 {
+                return Err(format!(
+                    "the timestamp {text:.60} has second 60, or more than nine digits after the point"
+                ));
+            }
+            Ok(())
+        }
+        Json::Array(items) => items.iter().try_for_each(|item| check_timestamps(of, item)),
+        Json::Object(fields) => fields.iter().try_for_each(|(key, value)| {
+            let name = if of.is_map_entry() { "value" } else { key };
+            let field = of.get_field_by_json_name(name).or_else(|| of.get_field_by_name(name));
+            match field.map(|field| field.kind()) {
+                Some(Kind::Message(inner)) => check_timestamps(&inner, value),
+                _ => Ok(()),
+            }
+        }),
         _ => Ok(()),
     }
 }

@@ -155,6 +155,37 @@ fn records_are_encoded_and_then_decoded_before_filters_apply() {
 }
 
 #[test]
+fn a_reader_warns_if_an_id_has_different_schemas_in_several_contexts() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    desk.run("schema register :.j:orders-value order.avsc");
+    desk.run("schema register :.k:orders-value order.avsc");
+    desk.write("input", "{\"id\":1}\n");
+    desk.run("topic produce orders --schema :.j:orders-value --file input");
+    let warnings = || desk.exits(0, "topic consume orders -e").err;
+    assert!(!warnings().contains("warning"));
+
+    desk.run("schema register :.l:orders-value city.avsc");
+    let warning = warnings();
+    assert!(warning.contains("decoded with that of \":.j:orders-value\""), "{warning}");
+}
+
+/// Regression: the decoder cached a schema by its id alone.
+#[test]
+fn a_key_and_a_value_may_have_the_same_id_in_different_contexts() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    desk.write("key.avsc", r#"{"type":"record","name":"K","fields":[{"name":"k","type":"int"}]}"#);
+    desk.run("schema register :.j:orders-key key.avsc");
+    desk.run("schema register :.k:orders-value order.avsc");
+    desk.write("input", "{\"k\":7}|{\"id\":1}\n");
+    let schemas = "--key-schema :.j:orders-key --schema :.k:orders-value";
+    desk.run(&format!("topic produce orders {schemas} -k | --file input"));
+    let read = desk.run("topic consume orders -e -f %k%v");
+    assert!(read.starts_with(r#"{"k":7}{"id":1"#), "{read}");
+}
+
+#[test]
 fn a_record_that_does_not_fit_is_named_by_its_line_and_field() {
     let desk = Desk::new();
     desk.run("topic create orders -p 1");

@@ -29,7 +29,14 @@ impl Decoding {
     pub(super) async fn prepare(&mut self, records: &[Record]) {
         if let Some(decoder) = &mut self.decoder {
             let was_working = decoder.failure().is_none();
+            let guessed = decoder.guesses().clone();
             Box::pin(decoder.prepare(records)).await;
+            for (id, subject) in decoder.guesses().iter().filter(|it| !guessed.contains_key(it.0)) {
+                note(format!(
+                    "warning: id {id} has different schemas in several contexts, and the records \
+                     are decoded with that of \"{subject}\". Use --raw to keep their bytes"
+                ));
+            }
             if let Some(why) = decoder.failure().filter(|_| was_working) {
                 note(format!(
                     "warning: cannot fetch schemas, so some records stay as they are: {why}"
