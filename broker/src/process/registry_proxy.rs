@@ -42,21 +42,18 @@ impl From<Error> for Obstacle {
 /// Serves until the process is told to stop.
 pub(super) async fn run(container: RegistryContainer) -> Result<(), String> {
     let mut stop = StopSignals::listen().map_err(|error| error.to_string())?;
-    let shutdown = watch::Sender::new(false);
-    let mut ports = Vec::new();
-    for address in &container.listeners {
-        let (names, cluster) = (container.host_names.clone(), container.cluster.clone());
-        let port = RegistryPort::of_cluster(address, names, cluster, shutdown.subscribe()).await;
-        ports.push(port.map_err(|error| {
-            format!("cannot listen on {address}: {error}. Change SCHEMA_REGISTRY_LISTENERS")
-        })?);
-    }
+    // A health check may only connect, or ignore the status. So the ports stay closed until the registry is ready, as Confluent's do.
     tokio::select! {
         prepared = Box::pin(await_registry(&container)) => prepared?,
         _ = stop.recv() => return Ok(()),
     }
-    for port in &ports {
-        port.open();
+    let shutdown = watch::Sender::new(false);
+    for address in &container.listeners {
+        let (names, cluster) = (container.host_names.clone(), container.cluster.clone());
+        let port = RegistryPort::of_cluster(address, names, cluster, shutdown.subscribe()).await;
+        let port = port.map_err(|error| {
+            format!("cannot listen on {address}: {error}. Change SCHEMA_REGISTRY_LISTENERS")
+        })?;
         let version = env!("CARGO_PKG_VERSION");
         note(format!("sapwood {version} serves the schema registry on {}", port.address()));
     }

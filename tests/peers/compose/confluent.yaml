@@ -1,4 +1,4 @@
-# The conventions of confluentinc/cp-kafka.
+# The conventions of confluentinc/cp-kafka and confluentinc/cp-schema-registry.
 services:
   kafka:
     image: localhost/sapwood
@@ -16,6 +16,20 @@ services:
     volumes: ["data:/var/lib/kafka/data"]
     healthcheck:
       test: nc -z localhost 9092
+      interval: 2s
+      retries: 30
+  schema-registry:
+    image: localhost/sapwood
+    hostname: schema-registry
+    depends_on:
+      kafka: {condition: service_healthy}
+    ports: ["127.0.0.1:8081:8081"]
+    environment:
+      SCHEMA_REGISTRY_HOST_NAME: schema-registry
+      SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: kafka:19092
+      SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+    healthcheck:
+      test: [CMD, curl, -f, "http://localhost:8081/subjects"]
       interval: 2s
       retries: 30
   init:

@@ -1,7 +1,7 @@
 //! Starts brokers with the variables and mounted files of Kafka's container images, in a directory that stands for the image's root.
 
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -507,6 +507,8 @@ fn the_trust_stores_password_is_only_needed_for_client_certificates() {
 fn only_the_listeners_of_confluent_local_default_to_plain_text() {
     let keys = "LISTENERS=PLAINTEXT://:29092,CONTROLLER://:29093,PLAINTEXT_HOST://:9092";
     Container::new("KAFKA_", keys).assert_has("controller.listener.names", "CONTROLLER");
+    Container::new("KAFKA_", &keys.replace(",PLAINTEXT_HOST://:9092", ""))
+        .assert_has("controller.listener.names", "CONTROLLER");
     Container::new("KAFKA_", &keys.replace("PLAINTEXT_HOST", "EXTERNAL"))
         .assert_refused("has no protocol for EXTERNAL");
 }
@@ -587,15 +589,15 @@ fn a_registrys_container_waits_for_its_broker_and_forwards_with_its_login() {
     );
     let container = Container::new("SCHEMA_REGISTRY_", &variables);
     let proxy = container.spawn();
-    let await_status = |status| {
-        let config = || http::get(registry, "/config").ok().filter(|it| it.status == status);
-        wait::until("the registry", LIMIT, config).unwrap_or_else(|_| panic!("{}", proxy.output()))
-    };
-    await_status(503);
+    let is_waiting = || proxy.output().contains("waiting for the cluster").then_some(());
+    assert!(wait::until("the container", LIMIT, is_waiting).is_ok(), "{}", proxy.output());
+    // Health checks such as `nc -z`, and `curl` without `--fail`, would pass on an open port.
+    assert!(TcpStream::connect(registry).is_err(), "the port is open too early");
 
     let broker = secured_broker(clients, local(free_port()));
     let _broker = ready(broker.spawn());
-    assert!(await_status(200).body.contains("FULL"));
+    let config = wait::until("the registry", LIMIT, || http::get(registry, "/config").ok());
+    assert!(config.is_ok_and(|it| it.body.contains("FULL")), "{}", proxy.output());
     assert!(!container.path("/var/lib/sapwood").exists(), "the container runs a broker");
 
     let curl = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/image/curl");

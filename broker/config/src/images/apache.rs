@@ -84,12 +84,16 @@ pub(super) fn listeners(image: &mut Translation<'_>) {
     }
 }
 
-/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are exactly its three.
+/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are its three. They may lack
+/// `PLAINTEXT_HOST` if the controller listener is not named, which Kafka itself would refuse.
 fn confluent_local(image: &mut Translation<'_>) {
     let Some(Ok(Endpoints(own))) = image.get("listeners").map(Endpoints::parse) else { return };
     let mut names: Vec<&str> = own.iter().map(|one| one.name.as_str()).collect();
     names.sort_unstable();
-    if names == ["CONTROLLER", "PLAINTEXT", "PLAINTEXT_HOST"] {
+    let is_unnamed = image.get("controller.listener.names").is_none();
+    if names == ["CONTROLLER", "PLAINTEXT", "PLAINTEXT_HOST"]
+        || (names == ["CONTROLLER", "PLAINTEXT"] && is_unnamed)
+    {
         let map = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT";
         image.set_default("listener.security.protocol.map", map, Origin::Image);
         image.set_default("controller.listener.names", "CONTROLLER", Origin::Image);

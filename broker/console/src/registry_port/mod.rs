@@ -37,7 +37,7 @@ use super::site::{Limits, Site};
 const LIMITS: Limits =
     Limits { connections: 1_024, buffer_bytes: 64 << 10, head_wait: Duration::from_secs(120) };
 
-/// A port that serves the registry's API. It responds with 503 until it is opened.
+/// A port that serves the registry's API. The port of a broker responds with 503 until it is opened.
 #[derive(Debug)]
 pub struct RegistryPort {
     address: SocketAddr,
@@ -114,13 +114,6 @@ impl RegistryPort {
     pub fn open_to(&self, broker: &Arc<Broker>) {
         if let Backend::Local(local) = &self.door.backend {
             local.broker.get_or_init(|| Arc::clone(broker));
-        }
-    }
-
-    /// Lets the port of a cluster forward requests.
-    pub fn open(&self) {
-        if let Backend::Proxy(proxy) = &self.door.backend {
-            proxy.open();
         }
     }
 }

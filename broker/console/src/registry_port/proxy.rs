@@ -1,8 +1,5 @@
 //! Forwards requests to a cluster, with the proxy's own credentials.
 
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
-
 use axum::extract::Request;
 use client::admin::Admin;
 use client::{Cluster, ClusterOptions};
@@ -24,17 +21,11 @@ pub(super) struct Proxy {
     options: ClusterOptions,
     idle: Mutex<Vec<Admin>>,
     permits: Semaphore,
-    is_open: AtomicBool,
 }
 
 impl Proxy {
     pub(super) fn new(options: ClusterOptions) -> Self {
-        let permits = Semaphore::new(FORWARDED_MAX);
-        Self { options, idle: Mutex::default(), permits, is_open: AtomicBool::new(false) }
-    }
-
-    pub(super) fn open(&self) {
-        self.is_open.store(true, Relaxed);
+        Self { options, idle: Mutex::default(), permits: Semaphore::new(FORWARDED_MAX) }
     }
 
     pub(super) async fn answer(
@@ -42,9 +33,6 @@ impl Proxy {
         from: &Visitor,
         request: Request,
     ) -> Result<RegistryReply, Refusal> {
-        if !self.is_open.load(Relaxed) {
-            return Err(Refusal::Starting);
-        }
         from.admit();
         let call = read_call(request, |_| true).await?;
         let limit = self.options.operation_timeout;

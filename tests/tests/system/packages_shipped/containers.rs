@@ -2,10 +2,14 @@
 
 use sapwood_tests::packages::{Machine, Packages};
 use sapwood_tests::peers::debian::Root;
-use sapwood_tests::peers::{SeaweedFs, conda, go_program, java_classes, maven, python_packages};
+use sapwood_tests::peers::{SeaweedFs, Serializers, conda};
+use sapwood_tests::peers::{go_program, java_classes, maven, python_packages};
 use sapwood_tests::process::{binary, ran, workspace};
 use serde_json::Value;
+use std::fs;
+use std::path::Path;
 use std::process::Command;
+use tempfile::TempDir;
 
 use super::LIMIT;
 
@@ -148,6 +152,48 @@ fn compose_files_for_kafkas_images_work_and_keep_their_data() {
         assert_eq!(machine.sh("sapwood --quiet topic consume logs -o start -e").trim(), image);
         machine.sh(&format!("{compose} down --volumes"));
     }
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn the_image_replaces_the_schema_registry_of_a_compose_file() {
+    const REGISTRY: &str = "http://127.0.0.1:8081";
+
+    let machine = with_compose();
+    machine.copy(&workspace().join("tests/peers/compose"), "srv/compose");
+    let compose = "docker-compose --file /srv/compose/confluent.yaml";
+    machine.sh(&format!("{compose} up --wait schema-registry; {compose} run --rm -T init"));
+    machine.sh(&format!("{compose} exec -T schema-registry sapwood server probe"));
+    machine.sh(&format!("{compose} exec -T kafka cub sr-ready schema-registry 8081 30"));
+
+    let dir = TempDir::new().expect("a directory");
+    let serialize = |arguments: &[&str]| run_serializers(&machine, dir.path(), arguments);
+    let jobs = workspace().join("tests/peers/serializers/jobs.json").display().to_string();
+    fs::write(dir.path().join("stop"), "").expect("the writer ends after one round");
+    let records = serialize(&["write", REGISTRY, &jobs, "shop"]);
+    let orders: Vec<_> = json_lines(&records).iter().map(|it| it["order"].clone()).collect();
+    assert_eq!(orders.len(), 6, "{records}");
+    fs::write(dir.path().join("records"), records).expect("the records are written");
+    machine.copy(&dir.path().join("records"), "srv/records");
+    machine.sh("sapwood topic produce logs -J --file /srv/records");
+
+    machine.sh(&format!("{compose} down; {compose} up --wait schema-registry"));
+    assert_eq!(json_lines(&serialize(&["read", REGISTRY, "records"])), orders);
+    assert_eq!(json_lines(&machine.sh("sapwood --quiet topic consume logs -o start -e")), orders);
+}
+
+/// Runs Confluent's serializers for Python in the machine's network, and returns their output.
+fn run_serializers(machine: &Machine, dir: &Path, arguments: &[&str]) -> String {
+    let worker = Serializers::Python.install().expect("the serializers").into_command();
+    let mut command = Command::new("nsenter");
+    command.args(["--net", "--target", machine.init()]).current_dir(dir);
+    command.arg(worker.get_program()).args(worker.get_args()).args(arguments);
+    command.envs(worker.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    ran("the serializers", &mut command, LIMIT).expect("the registry serves")
+}
+
+fn json_lines(text: &str) -> Vec<Value> {
+    text.lines().map(|line| serde_json::from_str(line).expect(text)).collect()
 }
 
 #[test]
