@@ -260,6 +260,10 @@ impl Error {
                 "is the broker overloaded, or does a firewall drop packets? Use --timeout to wait \
                  longer"
             }
+            // The name may be valid: the code also protects the brokers' own topics. The message has the reason.
+            Self::Refused { code: ErrorCode::InvalidTopicException, message: Some(_), .. } => {
+                return None;
+            }
             Self::Refused { code, .. } => return advice::advice(*code).map(str::to_owned),
             Self::Malformed { .. } => {
                 "is this the port of a Kafka listener without TLS? A TLS listener or an HTTP \

@@ -3,6 +3,7 @@
 mod access;
 mod commands;
 mod hostile;
+mod https;
 mod ids;
 mod takeover;
 
