@@ -7,7 +7,7 @@ serializers.py read URLS RECORDS
     Prints the order in each of these lines, as JSON.
 
 Commas separate the URLS. JOBS is `tests/peers/serializers/jobs.json`. PEER_USER and PEER_PASSWORD are the login, if they are set.
-With PEER_GUIDS, this worker puts each schema's guid into a header.
+With PEER_GUIDS, this worker puts each schema's guid into a header. With PEER_REPEATS, it repeats the first round with empty caches.
 """
 
 import base64
@@ -78,7 +78,9 @@ def encoded(value):
 
 
 def write(client, jobs, name):
-    for number in itertools.count():
+    for number in itertools.repeat(0) if "PEER_REPEATS" in os.environ else itertools.count():
+        if number == 0:
+            client.clear_caches()
         for job in json.loads(jobs.replace("SHOP", f"{name}{number}")):
             context = SerializationContext(job["topic"], MessageField.VALUE, [])
             value = serialize(client, job, context)

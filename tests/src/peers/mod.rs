@@ -49,7 +49,7 @@ pub use copiers::Copiers;
 pub use earlier::earlier_release;
 pub use endurance::Endurance;
 pub use fake_clock::FakeClock;
-pub use flink::flink_job;
+pub use flink::{flink_job, flink_sql};
 pub use franz_go::franz_go_tests;
 pub use kafka_cluster::KafkaCluster;
 pub use kafka_release::KafkaRelease;

@@ -51,6 +51,27 @@ fn the_plan_for_a_link_lists_the_differences_and_the_commands() {
     assert!(!adopt.out.contains("Steps"), "{}", adopt.out);
 }
 
+#[test]
+fn the_plan_replaces_a_schema_registry_only_if_the_cluster_has_its_topic() {
+    let broker = Sapwood::start().expect("a broker");
+    let at = broker.address().to_string();
+    let without = plan(&at, "--to new:9092");
+    assert!(!without.to_string().contains("schema"), "{without:#}");
+
+    run_sapwood(&at, "topic create _schemas -p 1 -c cleanup.policy=compact").expect("a topic");
+    let plan = plan(&at, "--to new:9092");
+    assert!(column(&plan, "findings", "subject").contains(&"topic _schemas"), "{plan:#}");
+    let steps = plan["steps"].to_string();
+    let in_order = [
+        "Stop the schema registry",
+        "sapwood link switch kafka -b new:9092",
+        "sapwood cluster config set schema.registry.enable=true -b new:9092",
+        "sapwood schema list -b new:9092",
+    ];
+    assert!(in_order.map(|step| steps.find(step).expect(step)).is_sorted(), "{plan:#}");
+    assert_commands_exist(&plan);
+}
+
 /// Checks the plan for a cluster of this release of Apache Kafka, which has one topic.
 pub(crate) fn assert_recommends(bootstrap: &str, release: &str, method: &str) {
     let plan = plan(bootstrap, "");

@@ -79,6 +79,29 @@ fn records_with_a_guid_in_a_header_are_decoded() {
     assert_consume_decodes(&broker, &records);
 }
 
+#[test]
+fn a_serializer_gets_the_same_ids_before_during_and_after_the_switch_of_a_link() {
+    let [old, new] = [(); 2].map(|()| Sapwood::start_with(enable).expect("a broker"));
+    let known = Serializers::Python.write(&url(&old), &[]).and_then(SerializerRun::finish);
+    let known = known.expect("records");
+    run(&new, &format!("link create old --source {}", old.address()));
+    let versions = |broker| run(broker, "schema list --versions");
+    let is_copied = || (versions(&new) == versions(&old)).then_some(());
+    wait::until_slowly("the copy", LIMIT, is_copied).expect("in time");
+
+    let writer = Serializers::Python.write(&url(&new), &[("PEER_REPEATS", "1")]);
+    let mut writers = [writer.expect("a writer")];
+    for step in ["join old --wait 60s", "switch old --wait 60s", "finish old --yes"] {
+        await_more_records(&mut writers, ROUND);
+        run(&new, &format!("link {step}"));
+    }
+    await_more_records(&mut writers, ROUND);
+    let [records] = writers.map(|writer| writer.finish().expect("no registration fails"));
+    for (record, first) in records.iter().zip(known[..ROUND].iter().cycle()) {
+        assert_eq!(id_of(record), id_of(first), "{record}");
+    }
+}
+
 /// Installs all workers at once, so that none of them starts late.
 fn install_all() {
     thread::scope(|scope| {

@@ -125,9 +125,12 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     ports.add_user(USER, PASSWORD);
 
     let tenant = Tenant::move_in(ports);
-    let all = tenant.attacks();
+    let mut all = tenant.attacks();
     let quiet = holdings(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
+    let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
+    all.retain(|attacks| attacks.iter().any(|it| it.to_string().contains(&wanted)));
+    assert!(!all.is_empty(), "no attack has {wanted:?} in its name");
     for attacks in &all {
         act(&mut sweep, attacks);
     }

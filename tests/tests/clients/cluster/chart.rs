@@ -47,6 +47,8 @@ fn the_chart_renders_valid_configurations() {
     for values in [
         r"config.log\.retention\.ms=86400000000".to_owned(),
         "replicas=1,controllers=1".to_owned(),
+        format!("{quick},schemaRegistry.enabled=true"),
+        format!("{secured},schemaRegistry.enabled=true"),
         format!(
             "{quick},objectStore.url=s3://a/b,objectStore.endpoint=http://c,objectStore.region=d"
         ),
@@ -175,6 +177,34 @@ fn the_chart_keeps_passwords_in_secrets_and_strangers_from_the_ports() {
     assert_eq!(of_kind("Secret").matches("hunter2").count(), output.matches("hunter2").count());
     let own_namespace = "- ports: [{port: 9092}]\n      from: [{\"podSelector\":{}}]";
     assert!(of_kind("NetworkPolicy").contains(own_namespace), "{output}");
+}
+
+#[test]
+fn the_schema_registry_gets_its_port_only_if_it_is_enabled() {
+    let render = |values: &str| {
+        let (is_ok, rendered) =
+            helm_with("template sapwood", &format!("guard.enabled=false,{values}"));
+        assert!(is_ok, "{rendered}");
+        rendered
+    };
+    let without = render("replicas=3");
+    assert!(!without.contains(": 8081}") && !without.contains("schema.registry"), "{without}");
+    let secured = "security.enabled=true,security.tls.issuerRef.name=ours";
+    for (values, scheme) in [("security.enabled=false", ""), (secured, "https://")] {
+        let rendered = render(&format!("schemaRegistry.enabled=true,{values}"));
+        let keys =
+            format!("schema.registry.enable=true\nschema.registry.listener={scheme}0.0.0.0:8081\n");
+        for name in ["controller.properties", "broker.properties"] {
+            assert!(file_in(&rendered, name).contains(&keys), "{name} in {rendered}");
+        }
+        for port in [
+            "{name: registry, containerPort: 8081}",
+            "{name: registry, port: 8081}",
+            "ports: [{port: 9092}, {port: 8081}]",
+        ] {
+            assert!(rendered.contains(port), "{port} in {rendered}");
+        }
+    }
 }
 
 #[test]

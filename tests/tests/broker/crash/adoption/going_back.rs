@@ -7,7 +7,7 @@ use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs};
 use sapwood_tests::peers::KafkaRelease;
 use sapwood_tests::peers::apache::ApacheKafka;
-use sapwood_tests::process::{Properties, Sapwood, sapwood_command, wait};
+use sapwood_tests::process::{Properties, Sapwood, run_sapwood, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, member};
 use sapwood_tests::test_client::TestClient;
 use std::{fs, slice};
@@ -29,6 +29,29 @@ fn releasing_a_node_that_has_not_run_since_its_adoption_restores_every_file() {
     adopt(&node, &[]);
     assert!(release(&node, "4.4").contains("Kafka's own metadata log applies"));
     assert_eq!(contents(&node.log_dir()), before);
+}
+
+#[test]
+fn a_release_keeps_the_schemas_and_asks_for_another_registry() {
+    let mut broker = Sapwood::start().expect("a broker");
+    let (at, schema) = (broker.address().to_string(), broker.properties().dir().join("a.avsc"));
+    fs::write(&schema, r#"{"type": "fixed", "name": "Key", "size": 8}"#).expect("a file");
+    run_sapwood(&at, "cluster config set schema.registry.enable=true").expect("a registry");
+    run_sapwood(&at, &format!("schema register orders-key {}", schema.display())).expect("an id");
+    broker.stop().expect("a clean shutdown");
+    let segment = broker.properties().log_dir().join("_schemas-0/00000000000000000000.log");
+    let before = fs::read(&segment).expect("the segment");
+    let key = r#"{"keytype":"SCHEMA","subject":"orders-key","version":1,"magic":1}"#;
+    assert!(String::from_utf8_lossy(&before).contains(key), "the key has Confluent's format");
+
+    let report = release(broker.properties(), "4.3");
+    for (label, text) in [
+        ("omitted", "schema.registry.enable"),
+        ("warning", "start another one on the topic _schemas"),
+    ] {
+        assert!(report.lines().any(|it| it.starts_with(label) && it.contains(text)), "{report}");
+    }
+    assert_eq!(fs::read(&segment).expect("the segment"), before);
 }
 
 /// ext4 commits the length of a file before its data, so a power cut leaves zeros in an index.
