@@ -61,6 +61,7 @@ pub mod producer;
 pub mod properties;
 pub mod quantity;
 pub mod record_json;
+pub mod replay;
 pub mod retry;
 pub mod sasl;
 pub mod settings;

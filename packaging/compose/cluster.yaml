@@ -11,7 +11,8 @@ name: sapwood-cluster
 x-broker: &broker
   image: ${IMAGE:-localhost/sapwood}
   restart: unless-stopped
-  stop_grace_period: 1m
+  # A broker waits up to group.share.handover.timeout.ms (5 minutes) for share groups.
+  stop_grace_period: 6m
 
 x-settings: &settings
   SAPWOOD_CONTROLLER_QUORUM_VOTERS: 1@broker-1:19093,2@broker-2:19093,3@broker-3:19093

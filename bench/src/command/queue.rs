@@ -31,7 +31,7 @@ pub(super) struct Queue {
     /// Time that a member works on each record
     #[arg(long, value_name = "TIME", default_value = "0s")]
     work: DurationArg,
-    /// Take at most this many records at a time [default: whole batches, about 500 records]
+    /// Take at most this many records at a time [default: 500]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     take: Option<i32>,
     /// Stop when no records are processed for this time

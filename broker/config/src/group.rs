@@ -51,8 +51,8 @@ inherited_keys! {
     isolation_level: String = "share.isolation.level", Check::OneOf(&["read_committed", "read_uncommitted"]), fixed("read_uncommitted");
     /// If true, members of this share group can extend the lock on a record.
     allows_renewal: bool = "share.renew.acknowledge.enable", Check::Any, fixed("true");
-    /// The time that a record waits before its second delivery, in milliseconds. It applies if a member releases the record, or if the
-    /// lock expires. Sapwood-specific.
+    /// The time that a record waits before its second delivery, in milliseconds. It applies if a member releases the record or
+    /// disconnects, and if the lock expires. Sapwood-specific.
     backoff: Ms<i64> = "share.redelivery.backoff.ms", at_least(0), fixed("0");
     /// The backoff doubles with each delivery up to this time, in milliseconds. With 0, it stays the same. Sapwood-specific.
     backoff_max: Ms<i64> = "share.redelivery.backoff.max.ms", at_least(0), fixed("0");

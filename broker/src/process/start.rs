@@ -282,6 +282,12 @@ async fn run_until_asked(
     if let Some(demo) = demo {
         demo.stop().await;
     }
+    tokio::select! {
+        biased;
+        () = running.drain_queues() => {}
+        why = stop.recv() => tracing::warn!(why, "no longer waiting for share groups"),
+        failed = running.failed() => return Err(failed),
+    }
     running.stop().await;
     Ok(())
 }

@@ -87,7 +87,9 @@ pub(super) async fn create(
                 admin.elect_leaders(Election::Preferred, Some(partitions.as_slice())).await;
             let mut errors = elected.map_err(failure)?.into_iter().filter_map(|(_, one)| one.err());
             errors
-                .find(|error| error.code() != Some(ErrorCode::ElectionNotNeeded))
+                .find(|it| {
+                    it.code() != Some(ErrorCode::ElectionNotNeeded) && !Election::is_pending(it)
+                })
                 .map_or(Ok(()), Err)
         }
         _ => return Err(read_only(names)),

@@ -1,6 +1,7 @@
 //! Leader elections (KIP-460).
 
 use indexmap::IndexMap;
+use protocol::ErrorCode;
 use protocol::ids::{TopicName, TopicPartition};
 use protocol::messages::ElectLeadersRequest;
 use protocol::messages::elect_leaders_request::TopicPartitions;
@@ -9,6 +10,9 @@ use super::reassignments::named;
 use super::{Admin, Each, text};
 use crate::boxed;
 use crate::error::Error;
+
+/// The maximum time that a broker waits for a [pending](Election::is_pending) election.
+const PENDING_WAIT_MS: i32 = 10_000;
 
 /// The kind of election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +24,11 @@ pub enum Election {
 }
 
 impl Election {
+    /// Returns whether the error of a partition only means that its election takes longer, as when it waits for share groups.
+    pub fn is_pending(error: &Error) -> bool {
+        error.code() == Some(ErrorCode::RequestTimedOut)
+    }
+
     fn code(self) -> i8 {
         match self {
             Self::Preferred => 0,
@@ -40,7 +49,7 @@ impl Admin {
         let request = &ElectLeadersRequest::default()
             .with_election_type(election.code())
             .with_topic_partitions(partitions.map(by_topic))
-            .with_timeout_ms(self.change_timeout_ms());
+            .with_timeout_ms(self.change_timeout_ms().min(PENDING_WAIT_MS));
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
             Error::check(response.error_code, None, || "elect leaders".to_owned())?;

@@ -37,7 +37,7 @@ pub struct ShareOptions {
     pub group: String,
     /// `max.poll.records`: the number of records to ask each leader for.
     pub records_max: i32,
-    /// True if that is a strict limit (`share.acquire.mode=record_limit`, KIP-1206). Otherwise, batches are acquired whole.
+    /// True if that is a strict limit (`share.acquire.mode=record_limit`, KIP-1206). Otherwise, Apache Kafka acquires whole batches.
     pub is_exact: bool,
     /// `fetch.max.wait.ms`.
     pub fetch_wait: Duration,
@@ -67,7 +67,8 @@ pub struct Delivery {
     pub count: i16,
     /// The time at which it was requested. Its lock began no earlier.
     pub requested_at: Instant,
-    leader: NodeId,
+    /// The broker that has locked it.
+    pub leader: NodeId,
     topic: TopicId,
 }
 

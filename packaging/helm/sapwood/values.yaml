@@ -85,8 +85,9 @@ podLabels: {}
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
-# The time for handing over partitions and syncing the logs. It must be well above shutdown.timeout.ms (30 seconds).
-terminationGracePeriodSeconds: 300
+# The time for handing over partitions and syncing the logs. It must be well above the sum of
+# group.share.handover.timeout.ms (5 minutes) and shutdown.timeout.ms (30 seconds).
+terminationGracePeriodSeconds: 600
 # The time for the recovery of the logs after a crash. A broker that needs longer is restarted.
 startupSeconds: 3600
 podSecurityContext:

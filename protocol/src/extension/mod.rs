@@ -32,7 +32,7 @@ pub use self::codec::Reply;
 pub use self::pipelines::{
     ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
 };
-pub use self::queue::{DescribeQueues, Queue};
+pub use self::queue::{DescribeQueues, HintBacklogs, Queue};
 pub use self::registry::{
     AppendSchemaLog, CallRegistry, REGISTRY_GROUP, ReadSchemaLog, RegistryReply, SchemaCursor,
     SchemaLogPart,
@@ -80,6 +80,7 @@ macro_rules! with_extensions {
             CallRegistry = 10_126 => RegistryReply;
             ReadSchemaLog = 10_127 => SchemaLogPart;
             AppendSchemaLog = 10_128 => bool;
+            HintBacklogs = 10_129 => ();
         }
     };
 }

@@ -36,4 +36,11 @@ messages! {
         /// The failures and limits that keep records from being delivered, in sentences.
         obstacles: Vec<String>,
     }
+
+    /// Tells a broker that the sender has records for share groups, and no fetch that waits for them.
+    #[derive(Debug, Default)]
+    HintBacklogs {
+        /// The hashes of the groups' names.
+        groups: Vec<i64>,
+    }
 }

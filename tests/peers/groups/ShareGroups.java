@@ -100,8 +100,9 @@ public final class ShareGroups extends Scenario {
         fill(5);
         try (var exact = consumer("max.poll.records", "2", "share.acquire.mode", "record_limit")) {
             expect("0/1 1/1", shown(next(exact)));
-            try (var whole = consumer("max.poll.records", "2")) {
-                expect("2/1 3/1 4/1", shown(next(whole)));
+            try (var plain = consumer("max.poll.records", "2")) {
+                // Apache Kafka returns the rest of the batch here.
+                expect("2/1 3/1", shown(next(plain)));
             }
         }
     }

@@ -101,6 +101,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     ),
     (ApiKey::ReadSchemaLog, &[AFTER]),
     (ApiKey::AppendSchemaLog, &[AFTER, field("batch", Kind::Bytes)]),
+    (ApiKey::HintBacklogs, &[field("groups", array(INT64))]),
 ];
 
 /// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.

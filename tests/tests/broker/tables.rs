@@ -58,6 +58,7 @@ const COMMANDS: &[&str] = &[
     "log verify LOG",
     "profile list",
     "profile show",
+    "queue replay jobs --dry-run",
     "quota list",
     "quota list --usage",
     "schema check",
@@ -245,6 +246,7 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
     let desk = Desk::furnished(&broker);
     desk.run(&format!("topic delete {AMERICA} -y"));
     desk.run("quota set --client NAME --produce 10MB --fetch 20MB");
+    desk.run("queue create jobs");
     desk.run(&format!("user create {EUROPE} --password secret"));
     desk.run(&format!("profile create long -b {EUROPE}:1,{AMERICA}:2 -X client.id=NAME"));
     desk.run(&format!("link create old --source {} --skip-acls", source.address()));

@@ -19,6 +19,8 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
         "controller.quorum.auto.join.enable",
         "in Kafka, new controllers must be added as voters manually",
     ),
+    ("group.share.max.delivery.count.limit", "a group needs no operator to raise its limit"),
+    ("group.share.max.record.lock.duration.ms", "a group needs no operator for long jobs"),
     ("listener.security.protocol.map", "the same pairs in another order"),
     ("log.dir", "Kafka's is a temporary directory"),
     ("metric.reporters", "there is no JMX"),
@@ -51,6 +53,16 @@ const NOT_DYNAMIC: &[&str] = &[
     "ssl.truststore.certificates",
     "ssl.truststore.location",
     "ssl.truststore.password",
+];
+
+/// Keys that need a restart only in Kafka.
+const DYNAMIC: &[&str] = &[
+    "group.share.delivery.count.limit",
+    "group.share.max.delivery.count.limit",
+    "group.share.max.record.lock.duration.ms",
+    "group.share.min.delivery.count.limit",
+    "group.share.min.record.lock.duration.ms",
+    "group.share.record.lock.duration.ms",
 ];
 
 pub(super) struct KafkaKey {
@@ -107,7 +119,9 @@ fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
     let differs = |kafka: &KafkaKey| update_text(broker_rows()[kafka.key].update) != kafka.update;
     let different: Vec<&str> =
         of("broker").iter().filter(|kafka| differs(kafka)).map(|kafka| kafka.key).collect();
-    assert_eq!(different, NOT_DYNAMIC);
+    let mut expected = [NOT_DYNAMIC, DYNAMIC].concat();
+    expected.sort_unstable();
+    assert_eq!(different, expected);
 }
 
 #[test]

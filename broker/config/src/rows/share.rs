@@ -29,23 +29,26 @@ section! {
     /// The maximum number of share sessions on a broker.
     share_max_share_sessions: Count<i32> = "group.share.max.share.sessions", "2000", at_least(1), READ_ONLY;
     /// The maximum number of times that a record is delivered in a share group.
-    share_delivery_count_limit: i32 = "group.share.delivery.count.limit", "5", between(2, 10), READ_ONLY;
+    share_delivery_count_limit: i32 = "group.share.delivery.count.limit", "5", between(2, 1000), CLUSTER_WIDE;
     /// The lowest delivery limit that can be set for a share group.
-    share_min_delivery_count_limit: i32 = "group.share.min.delivery.count.limit", "2", between(2, 5), READ_ONLY;
-    /// The highest delivery limit that can be set for a share group.
-    share_max_delivery_count_limit: i32 = "group.share.max.delivery.count.limit", "10", between(5, 25), READ_ONLY;
+    share_min_delivery_count_limit: i32 = "group.share.min.delivery.count.limit", "2", between(2, 5), CLUSTER_WIDE;
+    /// The highest delivery limit that can be set for a share group. Kafka's default is 10.
+    share_max_delivery_count_limit: i32 = "group.share.max.delivery.count.limit", "1000", between(5, 1000), CLUSTER_WIDE;
     /// The time that a member of a share group can lock a record to process it, in milliseconds.
-    share_record_lock_duration: Ms<i32> = "group.share.record.lock.duration.ms", "30000", between(1000, 3_600_000), READ_ONLY;
+    share_record_lock_duration: Ms<i32> = "group.share.record.lock.duration.ms", "30000", between(1000, 43_200_000), CLUSTER_WIDE;
     /// The minimum lock duration that can be set for a share group, in milliseconds.
-    share_min_record_lock_duration: Ms<i32> = "group.share.min.record.lock.duration.ms", "15000", between(1000, 30_000), READ_ONLY;
-    /// The maximum lock duration that can be set for a share group, in milliseconds.
-    share_max_record_lock_duration: Ms<i32> = "group.share.max.record.lock.duration.ms", "60000", between(30_000, 3_600_000), READ_ONLY;
+    share_min_record_lock_duration: Ms<i32> = "group.share.min.record.lock.duration.ms", "15000", between(1000, 30_000), CLUSTER_WIDE;
+    /// The maximum lock duration that can be set for a share group, in milliseconds. Kafka's default is 60000.
+    share_max_record_lock_duration: Ms<i32> = "group.share.max.record.lock.duration.ms", "43200000", between(30_000, 43_200_000), CLUSTER_WIDE;
     /// The maximum number of records of a partition that a share group can lock at the same time.
     share_partition_max_record_locks: i32 = "group.share.partition.max.record.locks", "2000", between(100, 10_000), READ_ONLY;
     /// The lowest limit on record locks that can be set for a share group.
     share_min_partition_max_record_locks: i32 = "group.share.min.partition.max.record.locks", "100", between(100, 2000), READ_ONLY;
     /// The highest limit on record locks that can be set for a share group.
     share_max_partition_max_record_locks: i32 = "group.share.max.partition.max.record.locks", "4000", between(2000, 10_000), READ_ONLY;
+    /// The maximum time that a planned change of leader, or a broker that stops, waits for members of share groups to finish the
+    /// records that they hold, in milliseconds. The partition delivers no records meanwhile. 0 turns waiting off. Sapwood-specific.
+    share_handover_timeout: Ms<i32> = "group.share.handover.timeout.ms", "300000", at_least(0), CLUSTER_WIDE;
     /// The number of changes to a share partition after which a snapshot of its state is written.
     snapshot_update_records_per_snapshot: Count<i32> = "share.coordinator.snapshot.update.records.per.snapshot", "500", between(0, 500), READ_ONLY;
     /// The number of partitions of `__share_group_state`.

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::layout::RESULT;
+use crate::allowance::Allowance;
 use crate::guard::{Mode, is_cross_site};
 use crate::query::{sentence, timed_out};
 use crate::sessions::{self, CHANGE_TIME};
@@ -99,6 +100,10 @@ impl Form {
         console.submissions.keep(&id, &user.principal, allowance, outcome);
         let separator = if next.contains('?') { '&' } else { '?' };
         Redirect::to(&format!("{next}{separator}result={id}"))
+    }
+
+    pub(super) fn allowance(&self) -> &Allowance {
+        &self.context.allowance
     }
 
     /// Checks that the user has typed the name of the thing to delete.

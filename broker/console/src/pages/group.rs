@@ -62,6 +62,7 @@ pub(super) async fn page(
     let queue = match description.is_share() {
         true => Some(
             Box::pin(queue::section(
+                &context,
                 &inquiry,
                 &group,
                 context.fields.text("offsets"),

@@ -32,6 +32,7 @@ mod reader;
 mod record_query;
 mod record_row;
 mod records;
+mod replay;
 mod reset;
 mod runbooks;
 mod schema_text;
@@ -118,6 +119,7 @@ fn forms() -> Router<Console> {
         .route("/topics/{topic}/leader", post(topic_changes::move_leader))
         .route("/topics/{topic}/delete", post(topic_changes::delete))
         .route("/groups/{group}/reset", get(reset::page).post(reset::apply))
+        .route("/groups/{group}/replay", post(replay::replay))
         .route("/groups/{group}/delete", post(group::delete))
         .route("/settings", get(settings::of_broker).post(settings::change_broker))
         .route("/access", get(access::page))

@@ -1,14 +1,16 @@
 //! The part of a group's page that shows the unfinished records of a share group, and explains them.
 
 use client::admin::{QueueState, Queues, Resource};
+use client::replay::TOPIC_KEY;
 use futures::future::join;
 use maud::{Markup, html};
 use protocol::extension::{DescribeQueues, Queue};
-use protocol::ids::TopicPartition;
+use protocol::ids::{TopicName, TopicPartition};
 
+use super::context::PageContext;
 use super::layout::scrolling_table;
 use super::widgets::or_dash;
-use super::{numbers, paging};
+use super::{numbers, paging, replay};
 use crate::consumers::GroupLag;
 use crate::query::ClusterQuery;
 
@@ -17,6 +19,7 @@ const REASONS_MAX: usize = 20;
 
 /// Renders the reasons, and the partitions. `page` and `address` are those of the list of partitions.
 pub(super) async fn section(
+    context: &PageContext,
     inquiry: &ClusterQuery,
     group: &GroupLag,
     page: &str,
@@ -38,6 +41,11 @@ pub(super) async fn section(
         records.into_iter().map(|(_, it)| it),
         inquiry.is_complete(),
     );
+    let topic = settings.iter().find(|it| it.name == TOPIC_KEY).and_then(|it| it.value.as_deref());
+    let letters = match topic.and_then(|topic| TopicName::new(topic).ok()) {
+        Some(topic) => Box::pin(replay::section(context, inquiry, name, &topic)).await,
+        None => Markup::default(),
+    };
     let reasons = queues.reasons(&group.description);
     let mut by_lag = Vec::from_iter(&queues.partitions);
     by_lag.sort_by_key(|(_, it)| std::cmp::Reverse(it.offset.lag));
@@ -52,6 +60,7 @@ pub(super) async fn section(
         }
         h2 { "Partitions" }
         @if shown.is_empty() { p.quiet { "No partitions of the group are known." } } @else { (partitions(shown)) (links) }
+        (letters)
         @if !settings.is_empty() {
             h2 { "Settings" }
             ul { @for it in settings { li { code { (it.name) "=" (it.value.unwrap_or_default()) } } } }

@@ -64,22 +64,26 @@ pub(super) async fn move_leader(Path(name): Path<String>, form: Form) -> Redirec
         let (index, leader) =
             wanted.ok_or(Error::Invalid("enter a partition and a broker".into()))?;
         let topic = require_topic(form.admin.cluster(), &name).await?;
-        elect(&form.admin, &topic, PartitionIndex(index), NodeId(leader)).await?;
-        Ok(Done {
-            message: format!("Broker {leader} now leads {name}-{index}."),
-            next: page.clone(),
-        })
+        let message = match elect(&form.admin, &topic, PartitionIndex(index), NodeId(leader))
+            .await?
+        {
+            true => format!("Broker {leader} now leads {name}-{index}."),
+            false => format!(
+                "Broker {leader} will lead {name}-{index} when share groups have finished the records that they hold."
+            ),
+        };
+        Ok(Done { message, next: page.clone() })
     };
     form.finish(&page, change).await
 }
 
-/// Makes a broker the preferred leader of a partition, and elects it.
+/// Makes a broker the preferred leader of a partition, and elects it. Returns false if the election is pending.
 async fn elect(
     admin: &Admin,
     topic: &Topic,
     index: PartitionIndex,
     leader: NodeId,
-) -> Result<(), Error> {
+) -> Result<bool, Error> {
     let of = TopicPartition { topic: topic.name.clone(), partition: index };
     // During a reassignment the replicas include the old and the new ones, and reordering them would keep them all.
     if admin.reassignments().await?.contains_key(&of) {
@@ -103,7 +107,10 @@ async fn elect(
     admin.reassign(&[(of.clone(), replicas)]).await?;
     let elected = admin.elect_leaders(Election::Preferred, Some(&[of])).await?;
     let mut errors = elected.into_iter().filter_map(|(_, elected)| elected.err());
-    errors.find(|error| error.code() != Some(ErrorCode::ElectionNotNeeded)).map_or(Ok(()), Err)
+    match errors.find(|error| error.code() != Some(ErrorCode::ElectionNotNeeded)) {
+        Some(error) if !Election::is_pending(&error) => Err(error),
+        pending => Ok(pending.is_none()),
+    }
 }
 
 pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {

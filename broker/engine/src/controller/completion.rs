@@ -5,6 +5,7 @@ use protocol::replication::required_in_sync;
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
+use super::handovers::{Move, must_wait};
 use crate::metadata::{Anomaly, LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
 /// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
@@ -31,6 +32,10 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let required = draft.topic_rules(name).min_insync_replicas;
     let are_enough = confirmed.len() >= required_in_sync(required, replicas.len());
     if !are_enough || !without(adding, removing).iter().all(|id| confirmed.contains(&id)) {
+        return;
+    }
+    let leaving = partition.leader.filter(|leader| removing.contains(leader));
+    if leaving.is_some_and(|leader| must_wait((topic, index), leader, Move::Reassignment, draft)) {
         return;
     }
     let removes_complete = removing.iter().any(|id| is_complete(partition, *id));

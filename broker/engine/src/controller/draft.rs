@@ -7,6 +7,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::is_complete;
 use super::failures::{Condition, Conditions, Key};
+use super::handovers::Handovers;
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -19,20 +20,22 @@ pub(super) struct Draft {
     live: BTreeSet<NodeId>,
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
+    pub(super) handovers: Handovers,
 }
 
 impl Draft {
     /// `local` is the broker in the controller's own process.
     pub(super) fn new(image: &Image, rules: Arc<dyn ConfigRules>, local: Option<NodeId>) -> Self {
         let (live, unproven) = (local.into_iter().collect(), BTreeSet::new());
-        let conditions = Conditions::default();
-        Self { image: image.clone(), records: Vec::new(), rules, live, unproven, conditions }
+        let (records, conditions, handovers) = Default::default();
+        Self { image: image.clone(), records, rules, live, unproven, conditions, handovers }
     }
 
     /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
     pub(super) fn condition(&self, id: NodeId, key: Key) -> Option<Condition> {
         let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
-        Some(self.conditions.of(broker, key))
+        let stopping = self.handovers.gives_up(broker, key).then_some(Condition::Stopping);
+        Some(self.conditions.of(broker, key)).max(stopping)
     }
 
     /// Returns whether this leader's disks are full, but its followers may still lack some of its records.

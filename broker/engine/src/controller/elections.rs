@@ -7,6 +7,7 @@ use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
 use super::failures::{Condition, Key};
+use super::handovers::{Move, must_wait};
 use super::leaders::Settled;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
@@ -96,20 +97,35 @@ impl Controller {
 
     /// Periodically returns leadership to the preferred replicas, which placement spreads evenly over the brokers.
     pub(super) fn balance_leaders(&mut self, now: Instant, draft: &mut Draft) {
-        let Some(interval) = self.options.balance_interval else { return };
-        let is_due = self.balance_at.is_some_and(|at| at <= now);
-        if is_due || self.balance_at.is_none() {
-            self.balance_at = (draft.image().brokers().len() > 1).then(|| now.after(interval));
-        }
-        if !is_due {
+        if self.balance_at.take_if(|at| *at <= now).is_none() {
             return;
         }
         let image = draft.image().clone();
-        for (topic, index, partition) in image.topics().with_anomaly(Anomaly::NotPreferred) {
-            if let Ok(settled) = elect_preferred(partition, (topic.id, index), draft) {
-                draft.add(settled.record(topic.id, index, partition));
-            }
+        for (topic, index, _) in image.topics().with_anomaly(Anomaly::NotPreferred) {
+            prefer((topic.id, index), draft);
         }
+    }
+
+    /// Sets the time of the next balancing, as soon as there are several brokers.
+    pub(super) fn schedule_balancing(&mut self, now: Instant, draft: &Draft) {
+        let interval = self.options.balance_interval.filter(|_| draft.image().brokers().len() > 1);
+        self.balance_at = self.balance_at.or(interval.map(|interval| now.after(interval)));
+    }
+}
+
+impl Election {
+    /// Returns whether the election waits for share groups. The controller completes it later.
+    pub fn is_pending(&self) -> bool {
+        self.outcome.as_ref().is_err_and(|why| why.code == ErrorCode::RequestTimedOut)
+    }
+}
+
+/// Elects the preferred leader of a partition, if that is possible.
+pub(super) fn prefer((topic, index): Key, draft: &mut Draft) {
+    if let Some((_, partition)) = draft.partition(topic, index)
+        && let Ok(settled) = elect_preferred(&partition, (topic, index), draft)
+    {
+        draft.add(settled.record(topic, index, &partition));
     }
 }
 
@@ -132,18 +148,19 @@ fn elect(
     name: &str,
     index: PartitionIndex,
     draft: &mut Draft,
-    choose: impl FnOnce(&Partition, Key, &Draft) -> Result<Settled, ApiError>,
+    choose: impl FnOnce(&Partition, Key, &mut Draft) -> Result<Settled, ApiError>,
 ) -> Result<(), ApiError> {
-    let found = draft.image().topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
-    let Some((topic, partition)) = found else {
+    let topic = draft.image().topic(name);
+    let found = topic.and_then(|topic| Some((topic.id, Arc::clone(topic.partition(index)?))));
+    let Some((topic, ref partition)) = found else {
         let message = format!("partition {name}-{index} does not exist");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    let key = (topic.id, index);
+    let key = (topic, index);
     let settled = choose(partition, key, draft)?;
     let leader = settled.leader;
     let is_clean = leader.is_some_and(|id| partition.isr.contains(&id) && draft.can_lead(id, key));
-    let mut record = settled.record(topic.id, index, partition);
+    let mut record = settled.record(topic, index, partition);
     if !is_clean && draft.image().is_registry_topic(name) {
         // As after a restore, the jump tells the registry that it may have forgotten schema ids.
         record.leader = Some(LeaderChange { leader, epoch: partition.unused_epoch() });
@@ -152,7 +169,11 @@ fn elect(
     Ok(())
 }
 
-fn elect_preferred(partition: &Partition, key: Key, draft: &Draft) -> Result<Settled, ApiError> {
+fn elect_preferred(
+    partition: &Partition,
+    key: Key,
+    draft: &mut Draft,
+) -> Result<Settled, ApiError> {
     let preferred = partition.replicas.first().copied();
     if partition.leader == preferred {
         let message = "the preferred replica is already the leader";
@@ -161,6 +182,11 @@ fn elect_preferred(partition: &Partition, key: Key, draft: &Draft) -> Result<Set
     let is_draining = partition.leader.is_some_and(|leader| draft.is_draining(leader, key));
     let able = |id| !is_draining && draft.condition(id, key) == Some(Condition::Healthy);
     let may = preferred.filter(|id| partition.isr.contains(id) && able(*id));
+    let waits = |leader| must_wait(key, leader, Move::Election, draft);
+    if may.and(partition.leader).is_some_and(waits) {
+        let message = "the election is pending: it waits until share groups have finished the records that they hold, for group.share.handover.timeout.ms at most";
+        return Err(ApiError::new(ErrorCode::RequestTimedOut, message));
+    }
     match may {
         Some(_) => Ok(Settled {
             isr: partition.isr.clone(),

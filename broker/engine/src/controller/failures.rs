@@ -23,6 +23,8 @@ pub(super) type Key = (TopicId, PartitionIndex);
 pub enum Condition {
     /// It can lead and follow.
     Healthy,
+    /// Its broker only waits for share groups in other partitions before it stops.
+    Stopping,
     /// Its disk has room only for the internal topics. It serves readers, and deletes records. A leader reports this only once its
     /// followers have all of its records, because its successor would discard the rest.
     Full,
@@ -69,6 +71,7 @@ enums! {
         2 => Unreachable,
         3 => InDoubt,
         4 => Failed,
+        5 => Stopping,
     }
 }
 

@@ -15,7 +15,7 @@
 //!
 //! The time of each broker's last heartbeat ([`sessions`]) is kept only in memory. A new active controller therefore gives every
 //! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
-//! heartbeat are soft state too: a new controller rechecks all of them.
+//! heartbeat are soft state too: a new controller rechecks all of them. So are the moves that wait for share groups (`handovers`).
 //!
 //! # Not in this module
 //!
@@ -39,6 +39,7 @@ mod elections;
 mod eligible;
 mod failures;
 mod features;
+mod handovers;
 mod leaders;
 mod link_copies;
 mod links;
@@ -82,6 +83,7 @@ pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{
     Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures, has_foreign_state_topic,
 };
+pub use handovers::QueuesAtWork;
 pub use link_copies::{
     CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,
 };
@@ -170,6 +172,7 @@ pub struct Controller {
     unreachable: reachability::Reports,
     cordons: cordons::Reports,
     conditions: failures::Conditions,
+    handovers: handovers::Handovers,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
@@ -199,7 +202,8 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
-        let (unreachable, cordons, conditions, unproven, balance_at) = Default::default();
+        let (unreachable, cordons, conditions, handovers, unproven, balance_at) =
+            Default::default();
         Self {
             options,
             rules,
@@ -208,6 +212,7 @@ impl Controller {
             unreachable,
             cordons,
             conditions,
+            handovers,
             unproven,
             balance_at,
         }
@@ -241,7 +246,9 @@ impl Machine for Controller {
         let mut draft = Draft::new(&self.image, Arc::clone(&self.rules), self.options.local);
         draft.conditions = std::mem::take(&mut self.conditions);
         draft.conditions.unreachable = self.unreachable_brokers(now);
+        draft.handovers = std::mem::take(&mut self.handovers);
         if self.sessions.begin(now.instant, self.image.brokers()) {
+            self.await_queues(now, &mut draft);
             settle(ClusterEvent::TakenOver, &mut draft);
         }
         let answer = match input {
@@ -251,11 +258,15 @@ impl Machine for Controller {
             Input::Tick => {
                 self.fence_expired_brokers(now, &mut draft);
                 failures::expire_reports(now, &mut draft);
+                handovers::expire_reports(now, &mut draft);
                 self.balance_leaders(now.instant, &mut draft);
                 self.forget_expired_tokens(now, &mut draft);
                 None
             }
         };
+        self.schedule_balancing(now.instant, &draft);
+        handovers::announce(&mut draft);
+        self.handovers = std::mem::take(&mut draft.handovers);
         self.conditions = std::mem::take(&mut draft.conditions);
         let (records, unproven) = draft.into_parts();
         self.unproven.extend(unproven);
@@ -269,8 +280,8 @@ impl Machine for Controller {
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        let times = [self.sessions.first_expiry(), self.conditions.first_expiry(), self.balance_at];
-        times.into_iter().flatten().min()
+        let reports = [self.conditions.first_expiry(), self.handovers.first_expiry()];
+        [self.sessions.first_expiry(), self.balance_at].into_iter().chain(reports).flatten().min()
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use protocol::ids::{PartitionIndex, TopicId};
+
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
     AlterReassignments, ApiError, BalanceReplicas, Bootstrap, BootstrapWithUsers, BrokerCordoned,
@@ -10,7 +12,7 @@ use super::{
     HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker,
     ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
-use super::{BeginBackup, ClaimBackups, UpdateRemoteLogs};
+use super::{BeginBackup, ClaimBackups, QueuesAtWork, UpdateRemoteLogs};
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
 use super::{Controller, Draft, completion, deletions, eligible, link_copies, links, remote};
 use super::{
@@ -122,6 +124,8 @@ numbered! {
     43: BeginBackup => Result<u64, ApiError>;
     /// An operator claims the backups of a cluster that is gone.
     44: ClaimBackups => Result<(), ApiError>;
+    /// A broker serves share groups. The reply lists its partitions that wait for another leader.
+    45: QueuesAtWork => Result<Vec<(TopicId, PartitionIndex)>, ApiError>;
 }
 
 impl Request {
@@ -145,6 +149,7 @@ impl Request {
             | Self::BrokerCordoned(_)
             | Self::ReplicaConditions(_)
             | Self::ReplicasLost(_)
+            | Self::QueuesAtWork(_)
             | Self::UncleanElections(_)
             | Self::AlterPartition(_)
             | Self::ElectLeaders(_)
@@ -217,6 +222,7 @@ impl Controller {
             BrokerCordoned(request) => self.note_cordoned(request),
             BalanceReplicas(request) => self.balance(request, draft),
             ReplicaConditions(request) => self.note_conditions(now, request, draft),
+            QueuesAtWork(request) => self.note_queues(now, request, draft),
             ReplicasLost(lost) => self.replicas_lost(&lost, draft),
             UncleanElections(request) => self.elect_unclean(request, draft),
             AllocateProducerIds(request) => self.allocate_producer_ids(request, draft),

@@ -42,7 +42,10 @@ impl<V: Clone + Eq> RangeMap<V> {
     }
 
     /// Returns the ranges in order, cut off at the ends of `within`.
-    pub(super) fn within(&self, within: Range<i64>) -> impl Iterator<Item = (Range<i64>, &V)> {
+    pub(super) fn within(
+        &self,
+        within: Range<i64>,
+    ) -> impl DoubleEndedIterator<Item = (Range<i64>, &V)> {
         let from =
             self.0.range(..=within.start).next_back().map_or(within.start, |(start, _)| *start);
         let all = self.0.range(from..within.end.max(from));

@@ -98,7 +98,7 @@ pub(crate) struct ClientConnection {
     /// True if ApiVersions has told it to use the older transaction protocol of a link's source.
     pub(super) has_narrowed_transactions: bool,
     /// The share sessions that it has opened, which end with it.
-    pub(super) share_sessions: Vec<SessionGuard>,
+    pub(crate) share_sessions: Vec<SessionGuard>,
 }
 
 /// The part of a peer that a request keeps while a link delays it.

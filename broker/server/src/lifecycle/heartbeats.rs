@@ -168,6 +168,11 @@ pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroke
     }
 }
 
+/// Waits for share groups, unless no other broker could take over from this one.
+pub(super) async fn drain_queues(broker: &Broker) {
+    broker.drain_queues(|| has_successor(broker) && !broker.peers.is_unanswered()).await;
+}
+
 /// Hands over the leadership of this broker's partitions to other brokers, where possible.
 pub(super) async fn hand_over(broker: &Broker) {
     if broker.controller.is_alone() {

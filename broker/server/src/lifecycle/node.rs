@@ -224,12 +224,26 @@ impl Node {
         drop(images.wait_for(|image| image.brokers().is_active(me)).await);
     }
 
-    /// Hands over this broker's partitions to other brokers before it stops, where possible. Takes a few seconds at most.
+    /// Stops delivering to share groups, and waits for the records that they hold. Dropping the future gives up on them.
+    #[boxed]
+    pub async fn drain_queues(&self) {
+        if self.hands_over() {
+            heartbeats::drain_queues(&self.broker).await;
+        }
+    }
+
+    /// Hands over this broker's partitions to other brokers before it stops, where possible. It begins with [`Self::drain_queues`],
+    /// unless that was called before. The rest takes a few seconds at most.
     #[boxed]
     pub async fn hand_over(&self) {
-        if self.is_broker() && self.broker.config().node.controlled_shutdown_enable {
+        self.drain_queues().await;
+        if self.hands_over() {
             heartbeats::hand_over(&self.broker).await;
         }
+    }
+
+    fn hands_over(&self) -> bool {
+        self.is_broker() && self.broker.config().node.controlled_shutdown_enable
     }
 
     /// Returns whether this node has the broker role.

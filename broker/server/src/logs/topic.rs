@@ -146,7 +146,7 @@ fn timestamp_type(topic: &TopicConfig) -> TimestampType {
 }
 
 /// Returns the codec and level with which batches are stored, or `None` to store them as they were sent.
-fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Option<i32>)> {
+pub(crate) fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Option<i32>)> {
     match topic.compression_type {
         CompressionType::Producer => None,
         CompressionType::Uncompressed => Some((Compression::None, None)),

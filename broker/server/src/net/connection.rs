@@ -15,9 +15,9 @@
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
 //!   If it is large and its tenant's other responses have taken all room, the connection is closed instead.
-//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
-//!   with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that holds memory beyond its
-//!   tenant's room.
+//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share session holds locks. A connection
+//!   without a first request, or with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that
+//!   holds memory beyond its tenant's room.
 
 mod buffer;
 mod review;
@@ -502,10 +502,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Returns the time of the next check, or the reason why the connection must end now.
     fn overdue(&self, now: Instant) -> Result<Instant, Closed> {
-        let idle_at = match self.is_waiting() {
-            true => now + self.limits.idle,
-            false => self.active_at + self.limits.idle,
-        };
+        let mut idle_at = self.active_at + self.limits.idle;
+        if self.is_waiting() || (idle_at <= now && self.requests.holds_records()) {
+            idle_at = now + self.limits.idle;
+        }
         if idle_at <= now {
             return Err(Closed::Idle);
         }

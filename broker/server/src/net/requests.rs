@@ -38,6 +38,11 @@ pub(crate) trait RequestHandler {
         None
     }
 
+    /// Returns whether the client works on records of a share group, and would lose their locks with the connection.
+    fn holds_records(&self) -> bool {
+        false
+    }
+
     /// Records that the connection has ended in its TLS handshake.
     fn audit_failed_handshake(&self, _why: &str) {}
 }
@@ -62,6 +67,10 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
 
     fn take_pause(&mut self) -> Option<Duration> {
         self.1.pause.take()
+    }
+
+    fn holds_records(&self) -> bool {
+        self.1.share_sessions.iter().any(|guard| guard.1.holds_records())
     }
 
     fn audit_failed_handshake(&self, why: &str) {

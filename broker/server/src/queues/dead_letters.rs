@@ -3,6 +3,9 @@
 //! A record is stored as *archiving* before it is written, and as archived once the topic has acknowledged it. After a crash, the topic
 //! may therefore have it twice. Until then it counts as held, so a topic that stays unavailable stops the partition.
 //!
+//! No content is lost silently. A letter that is too large even when it is compressed waits among the [`Oversized`]. One whose record
+//! cannot be had says so in a header.
+//!
 //! Each write is authorized for the [`Grantors`]. A denial is a failure like any other: the records wait.
 //!
 //! The tenant that pays for the share-partition also pays for its letters. It prepares one batch at a time, and a letter that waits for
@@ -13,20 +16,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::{GroupSettings, TopicConfig};
-use engine::share::{Cause, GivenUp};
+use engine::share::{GivenUp, Window};
 use protocol::ErrorCode;
-use protocol::batch::{BatchBuilder, BatchOptions, Header, Record};
 use protocol::fields::text;
-use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName};
+use protocol::ids::{PartitionIndex, TopicName};
 use protocol::messages::ProduceRequest;
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use tokio::sync::OwnedSemaphorePermit;
-use tokio::time::timeout;
+use tokio::time::{timeout, timeout_at};
 use tracing::warn;
 
 use super::grantors::Grantors;
+use super::letter_batch::{Excess, Letter, LetterBatch, Terms, Unbuilt};
 use super::originals::Originals;
-use super::partition::{SharePartition, State};
+use super::oversized::Oversized;
+use super::partition::SharePartition;
 use crate::Broker;
 use crate::coordinators::share_calls;
 use crate::peers::Lane;
@@ -40,16 +44,18 @@ const BACKOFF_MAX: Duration = Duration::from_secs(30);
 const STORE_PAUSE: Duration = Duration::from_millis(100);
 /// The number of failures after which `errors.deadletterqueue.on.failure=drop` gives up.
 const FAILURES_MAX: u32 = 5;
-/// The limits of one write. A single record may be larger.
+/// The maximum number of letters in one write.
 const RECORDS_MAX: usize = 1_000;
-const BYTES_MAX: usize = 1 << 20;
-/// An upper bound on the size of a batch with one record, apart from its key, value and headers.
-const OVERHEAD: usize = 128;
 const PRODUCE_VERSION: i16 = 9;
 const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 
-/// A record to write: its offset, the number of its deliveries, and the reason.
-type Letter = (i64, i16, Cause);
+/// The result of a write that has not failed.
+enum Progress {
+    /// This number of the first letters is finished.
+    Done(usize),
+    /// The first letter does not fit under these terms.
+    TooLarge(Excess, Terms),
+}
 
 /// Runs until it is dropped.
 pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
@@ -57,20 +63,40 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
     let mut changed = share.changed.subscribe();
     let account = share.account();
     let mut failures = 0_u32;
+    let mut oversized = Oversized::default();
     loop {
-        if share.with_window(|window| window.dead_letters().next().is_some()) != Some(true) {
-            changed.changed().await.expect("the share-partition has the sender");
+        if share.with_window(|window| pending(window, &oversized).next().is_some()) != Some(true) {
+            let Some(review_at) = oversized.review_at else {
+                changed.changed().await.expect("the share-partition has the sender");
+                continue;
+            };
+            tokio::select! {
+                biased;
+                woken = timeout_at(review_at, images.changed()) => match woken {
+                    Ok(Err(_)) => return,
+                    _ => oversized.review(broker, share),
+                },
+                _ = changed.changed() => {}
+            }
             continue;
         }
         let turn = account.letter_turn().await;
-        let Some((letters, settings)) = share.with(pending) else { continue };
         drop(images.borrow_and_update());
+        oversized.review(broker, share);
+        let first = |window: &mut Window| pending(window, &oversized).take(RECORDS_MAX).collect();
+        let letters: Vec<_> = share.with_window(first).unwrap_or_default();
+        if letters.is_empty() {
+            continue;
+        }
         let done = match Box::pin(write(broker, share, &letters, turn)).await {
-            Ok(done) => done,
+            Ok(Progress::Done(count)) => count,
+            Ok(Progress::TooLarge(excess, terms)) => {
+                oversized.add(share, letters[0].0, (excess, terms));
+                0
+            }
             Err(why) => {
                 share.metrics.dead_letter_failures.increment();
-                let gives_up =
-                    settings.dead_letter_on_failure == "drop" && failures + 1 >= FAILURES_MAX;
+                let gives_up = failures + 1 >= FAILURES_MAX && drops(broker, share);
                 let sentence = format!("Dead letters cannot be written: {why}.");
                 if share.with(|state| state.dead_letter_failure.replace(sentence)).is_none()
                     || gives_up
@@ -103,66 +129,73 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
     }
 }
 
-fn pending(state: &mut State) -> Option<(Vec<Letter>, Arc<GroupSettings>)> {
+/// Returns the letters that are worth an attempt.
+fn pending(window: &Window, oversized: &Oversized) -> impl Iterator<Item = Letter> {
     let of_range =
         |GivenUp { offsets, count, cause }| offsets.map(move |offset| (offset, count, cause));
-    let letters: Vec<_> =
-        state.window.as_ref()?.dead_letters().flat_map(of_range).take(RECORDS_MAX).collect();
-    (!letters.is_empty()).then(|| (letters, Arc::clone(&state.settings)))
+    window.dead_letters().flat_map(of_range).filter(|letter| !oversized.contains(letter.0))
 }
 
-/// Writes the first letters, and returns their number.
+fn drops(broker: &Broker, share: &SharePartition) -> bool {
+    broker.resolve_group(&broker.image(), &share.key.group).dead_letter_on_failure == "drop"
+}
+
+/// Writes the first letters.
 async fn write(
     broker: &Arc<Broker>,
     share: &Arc<SharePartition>,
     letters: &[Letter],
     turn: OwnedSemaphorePermit,
-) -> Result<usize, String> {
+) -> Result<Progress, String> {
     let image = broker.image();
     let settings = broker.resolve_group(&image, &share.key.group);
-    let Some(name) = settings.dead_letters(&broker.config())? else {
-        let first = letters[0].0;
-        let records = letters.len();
-        warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "dropping dead letters, because their group no longer names a topic");
-        return Ok(records);
-    };
-    // A dead letter that fails again would circle forever.
+    let name = settings.dead_letters(&broker.config())?.ok_or(
+        "the group no longer names a topic; set errors.deadletterqueue.topic.name, or set errors.deadletterqueue.on.failure=drop to give them up",
+    )?;
+    // A dead letter that fails again would circle forever. Nothing is lost, because the record is in that topic already.
     if name == share.hosted.id.topic {
         let first = letters[0].0;
         let records = letters.len();
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
-        return Ok(records);
+        return Ok(Progress::Done(records));
     }
     let grantors = Grantors::of(broker, &image, &share.key.group)?;
     grantors.may_write(&name)?;
     if settings.copies_dead_letters {
         grantors.may_copy(&share.hosted.id.topic)?;
     }
-    let bytes_max = prepare_topic(broker, &grantors, &name).await?;
-    let prepared =
-        prepare_batch(broker, share, letters, settings.copies_dead_letters, bytes_max).await?;
-    // Waiting for another tenant or for the store does not count as a failure, so it never drops a letter.
-    let Some((batch, count)) = prepared else { return Ok(0) };
+    let terms = prepare_topic(broker, &grantors, &settings, &name).await?;
+    let LetterBatch { bytes, count, missing } =
+        match prepare_batch(broker, share, letters, terms).await? {
+            Some(Ok(batch)) => batch,
+            Some(Err(excess)) => return Ok(Progress::TooLarge(excess, terms)),
+            // Waiting for another tenant or for the store does not count as a failure, so it never drops a letter.
+            None => return Ok(Progress::Done(0)),
+        };
     // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
     let _turn = (share.account().room_for_records() == 0).then_some(turn);
-    produce(broker, &name, share.key.partition, batch).await?;
+    produce(broker, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
-    Ok(count)
+    share.metrics.dead_letters_without_content.add(missing.len() as u64);
+    for alike in missing.chunk_by(|one, next| one.1 == next.1) {
+        let (first, why) = alike[0];
+        warn!(group = %share.key.group, partition = %share.hosted.id, first, records = alike.len(), why = why.reason(), "dead letters were written without their content");
+    }
+    Ok(Progress::Done(count))
 }
 
-/// Returns a batch with the first letters, and their number. The batch is charged until it is dropped. Returns `None` if
+/// Returns a batch with the first letters, or the excess of the first one. The batch is charged until it is dropped. Returns `None` if
 /// the reservation has kept the overdraft from another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
     letters: &[Letter],
-    copies: bool,
-    bytes_max: usize,
-) -> Result<Option<(bytes::Bytes, usize)>, String> {
+    terms: Terms,
+) -> Result<Option<Result<LetterBatch, Excess>>, String> {
     let account = share.account();
     let first = letters[0].0;
     let mut reserved = account.charge(Holding::Requests, 0);
-    let originals = if copies {
+    let originals = if terms.copies {
         let offsets = letters.iter().map(|letter| letter.0).collect();
         let bytes = Originals::bytes_to_read(broker, share);
         poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
@@ -179,34 +212,39 @@ async fn prepare_batch(
         Originals::NONE
     };
     let letters = letters[..letters.partition_point(|letter| letter.0 < originals.end)].to_vec();
-    let needed = originals.bytes + bytes_max.min(originals.bytes + BYTES_MAX);
+    // The batch exists twice while it is compressed.
+    let needed = originals.bytes + 2 * originals.bytes.max(terms.shared_bytes_max());
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
     let limit = OverdraftLimit::of(&reserved);
     let source = Arc::clone(share);
     let now = broker.date();
     let build = move || {
-        let mut records = originals.into_records().peekable();
-        let with_record = |letter: &Letter| {
-            while records.next_if(|record| record.offset.get() < letter.0).is_some() {}
-            (*letter, records.next_if(|record| record.offset.get() == letter.0))
-        };
-        let (batch, count) = build_batch(&source, letters.iter().map(with_record), bytes_max, now);
-        let batch = batch.build(Offset::ZERO).ok()?.into_bytes();
+        let mut content_at = originals.into_contents();
+        let letters = letters.iter().map(|it| (*it, terms.copies.then(|| content_at(it.0))));
+        let batch = LetterBatch::build(&source, letters, &terms, now)?;
         // The reservation may be the broker's only overdraft, which must not wait for the topic. So it ends with this job.
-        let charge = reserved.account().charge(Holding::Requests, batch.len());
-        Some((charge.attach(batch), count))
+        let charge = reserved.account().charge(Holding::Requests, batch.bytes.len());
+        Ok(LetterBatch { bytes: charge.attach(batch.bytes), ..batch })
     };
     let job = Box::pin(broker.records.decompressions.run(account.tenant(), build));
-    let Some(built) = limit.run(job).await else { return Ok(None) };
-    built.map(Some).ok_or_else(|| format!("offset {first} cannot be read"))
+    match limit.run(job).await {
+        Some(Ok(batch)) => Ok(Some(Ok(batch))),
+        Some(Err(Unbuilt::TooLarge(excess))) if !terms.drops => Ok(Some(Err(excess))),
+        Some(Err(Unbuilt::TooLarge((bytes, (setting, limit))))) => {
+            Err(format!("a letter without content has {bytes} bytes, but {setting} is {limit}"))
+        }
+        Some(Err(Unbuilt::Failed)) => Err(format!("offset {first} cannot be read")),
+        None => Ok(None),
+    }
 }
 
-/// Checks that the topic takes dead letters, and returns the maximum size of its batches. Creates it if that is allowed.
+/// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is allowed.
 async fn prepare_topic(
     broker: &Broker,
     grantors: &Grantors,
+    settings: &GroupSettings,
     name: &TopicName,
-) -> Result<usize, String> {
+) -> Result<Terms, String> {
     if broker.image().topic(name).is_none()
         && broker.config().queues.dead_letter_auto_create_topics_enable
     {
@@ -229,7 +267,7 @@ async fn prepare_topic(
         None if image.links().is_copy(topic.id) => {
             Err(format!("topic {name} is the copy of a link"))
         }
-        None => Ok(config.max_message_bytes.min(config.segment_bytes)),
+        None => Ok(Terms::new(settings, &config)),
     }
 }
 
@@ -242,58 +280,6 @@ pub(crate) fn unfitness(config: &TopicConfig) -> Option<&'static str> {
         }
         _ => None,
     }
-}
-
-/// Returns a batch with as many letters as fit, and their number.
-fn build_batch(
-    share: &SharePartition,
-    letters: impl Iterator<Item = (Letter, Option<Record>)>,
-    bytes_max: usize,
-    now: TimestampMs,
-) -> (BatchBuilder, usize) {
-    let len = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, bytes::Bytes::len);
-    let size_of = |headers: &[Header]| {
-        headers.iter().map(|it| 10 + it.key.len() + len(&it.value)).sum::<usize>()
-    };
-    let mut batch = BatchBuilder::new(BatchOptions::default());
-    let mut count = 0;
-    for (letter, record) in letters {
-        let added = headers(share, letter);
-        let size_with = |record: &Record| {
-            OVERHEAD
-                + size_of(&added)
-                + size_of(&record.headers)
-                + len(&record.key)
-                + len(&record.value)
-        };
-        let record = record.filter(|record| size_with(record) <= bytes_max);
-        let size = record.as_ref().map_or(OVERHEAD + size_of(&added), size_with);
-        if count > 0 && batch.size_in_bytes() + size > bytes_max.min(BYTES_MAX) {
-            break;
-        }
-        let (key, value, own) = record.map(|it| (it.key, it.value, it.headers)).unwrap_or_default();
-        batch.append(now, key.as_deref(), value.as_deref(), &[own, added].concat());
-        count += 1;
-    }
-    (batch, count)
-}
-
-/// Returns Kafka's headers of a dead letter.
-fn headers(share: &SharePartition, (offset, count, cause): Letter) -> Vec<Header> {
-    let message = match cause {
-        Cause::Rejected => "Offset rejected by client.",
-        Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
-        Cause::Expired => "Offset expired before it was processed.",
-    };
-    let all = [
-        ("topic", share.hosted.id.topic.to_string()),
-        ("partition", share.key.partition.to_string()),
-        ("offset", offset.to_string()),
-        ("group", share.key.group.to_string()),
-        ("delivery.count", count.to_string()),
-        ("message", message.to_owned()),
-    ];
-    all.map(|(name, value)| Header::new(format!("__dlq.errors.{name}"), Some(value))).into()
 }
 
 async fn produce(

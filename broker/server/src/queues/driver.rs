@@ -1,6 +1,6 @@
 //! The task of a share-partition: loads its window, stores its changes, ends its locks and delays, and closes it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use engine::share::{Cause, GivenUp, Reply, Request, Tally, Window};
@@ -8,6 +8,7 @@ use protocol::messages::share_state::StateChange;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
+use super::hints::Lookout;
 use super::partition::{SharePartition, State};
 use super::{dead_letters, loading};
 use crate::Broker;
@@ -25,6 +26,8 @@ const LOAD_PATIENCE: Duration = Duration::from_secs(15);
 struct Driver {
     broker: Arc<Broker>,
     share: Arc<SharePartition>,
+    /// Warns of delays that are too long.
+    delay_warning: Once,
 }
 
 impl Drop for Driver {
@@ -38,7 +41,11 @@ impl Drop for Driver {
 }
 
 pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
-    let driver = Driver { broker: Arc::clone(&broker), share: Arc::clone(&share) };
+    let driver = Driver {
+        broker: Arc::clone(&broker),
+        share: Arc::clone(&share),
+        delay_warning: Once::new(),
+    };
     tokio::select! {
         biased;
         () = store(&broker, &share) => {}
@@ -64,9 +71,15 @@ async fn await_abandonment(share: &SharePartition) {
 async fn store(broker: &Arc<Broker>, share: &SharePartition) {
     let mut changed = share.changed.subscribe();
     let state_epoch = Box::pin(loading::load(broker, share)).await;
-    let leader_epoch = share.epoch.get();
-    let begin = |state: &mut State| state.begin_round(|| broker.peers.may_be_fenced());
+    let mut leader_epoch = share.epoch.get();
     loop {
+        let begin = |state: &mut State| {
+            // A write tells the coordinator of a new epoch. Unlike a read, it fails if the state has been reset.
+            if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
+                state.window.iter_mut().for_each(Window::touch);
+            }
+            state.begin_round(|| broker.peers.may_be_fenced())
+        };
         let Some((round, changes)) = share.with(begin) else {
             changed.changed().await.expect("the share-partition has the sender");
             continue;
@@ -109,6 +122,7 @@ impl Driver {
         let mut changed = share.changed.subscribe();
         let mut review_at = Instant::now() + REVIEW_INTERVAL;
         let mut is_stale = true;
+        let mut lookout = Lookout::new(&self.broker, &share);
         loop {
             if is_stale && !self.follow_metadata() {
                 return;
@@ -117,12 +131,14 @@ impl Driver {
             if share.close_if_idle() {
                 return;
             }
+            lookout.look();
             let rests = due_at.is_none() && share.with(|state| state.is_resting());
             let wake_at = due_at.map_or(review_at, |at| at.min(review_at));
             is_stale = tokio::select! {
                 biased;
                 () = share.outdated.notified() => true,
                 _ = changed.changed() => false,
+                () = lookout.wait() => false,
                 () = sleep_until(wake_at), if !rests => false,
             };
             // A review that fell due during a rest follows the event that ends it.
@@ -139,7 +155,12 @@ impl Driver {
         let key = &self.share.key;
         let settings = self.broker.resolve_group(&image, &key.group);
         self.share.with(|state| state.configure(settings, &image));
-        self.broker.leads(&image, key, self.share.epoch) && !self.share.hosted.is_retired()
+        let Some(epoch) = self.broker.led_epoch(&image, key) else { return false };
+        let has_same_log = self.share.with(|state| {
+            state.was_copy |= image.links().is_copy(key.topic);
+            state.follow_epoch(epoch)
+        });
+        has_same_log && !self.share.hosted.is_retired()
     }
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
@@ -158,6 +179,20 @@ impl Driver {
         wake_at.map(|at| clock.deadline(at))
     }
 
+    fn warn_of_cut_delays(&self) {
+        let (group, partition) = (&self.share.key.group, &self.share.hosted.id);
+        let limit = self.share.with(|state| state.settings.delay_max_ms);
+        warn!(%group, %partition, limit, "records ask for a longer delay than share.delivery.delay.max.ms, and will be delivered early");
+        let text = format!(
+            "Records in {partition} ask for a longer delay than share.delivery.delay.max.ms={limit}. Share group {group} delivers them early, unless you raise that limit."
+        );
+        self.broker.partitions.notices.add(
+            self.broker.date(),
+            (&partition.topic, Some(group)),
+            text,
+        );
+    }
+
     fn report(&self, tally: &Tally) {
         let metrics = &self.share.metrics;
         let group = &self.share.key.group;
@@ -168,6 +203,10 @@ impl Driver {
             metrics.acknowledged.of(*kind).add(count);
         }
         metrics.lock_timeouts.add(tally.lock_timeouts);
+        if tally.cut_delays > 0 {
+            metrics.cut_delays.add(tally.cut_delays);
+            self.delay_warning.call_once(|| self.warn_of_cut_delays());
+        }
         if tally.deleted > 0 {
             metrics.abandoned.of(AbandonReason::Deleted).add(tally.deleted);
             warn!(%group, %partition, records = tally.deleted, "records were deleted before a share group had finished them");

@@ -12,7 +12,7 @@ use protocol::messages::ShareGroupDescribeRequest;
 use protocol::messages::share_state::EpochStart;
 use protocol::{ErrorCode, Isolation};
 use tokio::time::timeout;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::partition::SharePartition;
 use crate::Broker;
@@ -23,6 +23,8 @@ use crate::peers::Lane;
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// The time for which one notice of skipped records stands for all partitions of its topic, so that they do not displace other notices.
+const NOTICE_INTERVAL_MS: u64 = 60_000;
 
 /// Loads the window, for as long as the driver runs, and returns the state epoch.
 pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
@@ -68,6 +70,9 @@ async fn try_load(broker: &Arc<Broker>, share: &SharePartition) -> Result<i32, E
         return Err(ErrorCode::UnknownServerError);
     };
     let start = if stored.start < 0 { first_offset(broker, share).await? } else { stored.start };
+    if stored.start < 0 {
+        report_skipped(broker, share, start)?;
+    }
     share.open(|rules| {
         Window::load(
             rules,
@@ -134,6 +139,30 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         }
     };
     Ok(found.unwrap_or(offsets.high_watermark).min(offsets.high_watermark).get())
+}
+
+/// Leaves a trace if a new group begins after the first record, because its lag does not show the earlier ones.
+fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result<(), ErrorCode> {
+    const REMEDY: &str = "To deliver them, stop its members and run `sapwood group seek`. A group from `sapwood queue create` skips nothing.";
+    let records = start - share.check_leader()?.start.get();
+    if records <= 0 {
+        return Ok(());
+    }
+    let (group, partition) = (&*share.key.group, &share.hosted.id);
+    info!(group, %partition, start, records, remedy = REMEDY, "a new share group skips earlier records, because of share.auto.offset.reset");
+    let text = format!(
+        "Share group {group} has skipped {records} earlier records of {partition}, because of share.auto.offset.reset. {REMEDY}"
+    );
+    share.with(|state| state.skipped = Some((start, text.clone())));
+    let (notices, now) = (&broker.partitions.notices, broker.date());
+    let is_told = notices.all().iter().any(|it| {
+        (it.topic.as_str(), it.group.as_deref()) == (partition.topic.as_str(), Some(group))
+            && it.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS
+    });
+    if !is_told {
+        notices.add(now, (&partition.topic, Some(group)), text);
+    }
+    Ok(())
 }
 
 /// Starts over at the beginning of the log if the state is missing although a member has the partition, as after an unclean election in

@@ -9,14 +9,20 @@
 pub(crate) mod dead_letters;
 mod driver;
 mod grantors;
+mod handovers;
+mod hints;
+mod letter_batch;
 mod loading;
 mod originals;
+mod oversized;
+mod pace;
 pub(crate) mod partition;
 pub(crate) mod sessions;
 mod share_partitions;
 mod tasks;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use engine::metadata::{Diff, Image, TopicRef};
 use engine::share::Key;
@@ -26,6 +32,7 @@ use protocol::extension::Queue;
 use protocol::ids::LeaderEpoch;
 use tokio::sync::Notify;
 
+use self::hints::Hints;
 use self::partition::{Attachment, SharePartition};
 use self::sessions::{Session, Sessions};
 use self::share_partitions::SharePartitions;
@@ -36,10 +43,15 @@ use crate::Broker;
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
     pub(crate) sessions: Arc<Sessions>,
+    pub(crate) hints: Hints,
     partitions: Mutex<SharePartitions<Arc<SharePartition>>>,
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
     created: Notify,
+    /// Asks for a report to the controller ([`handovers`]).
+    report_due: Notify,
+    /// True once the broker is about to stop.
+    stopping: AtomicBool,
 }
 
 impl Shares {
@@ -56,6 +68,14 @@ impl Shares {
         if all.get(&share.key).is_some_and(|known| Arc::ptr_eq(known, share)) {
             all.remove(&share.key);
         }
+    }
+
+    fn all(&self) -> Vec<Arc<SharePartition>> {
+        self.partitions.lock().all().cloned().collect()
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::SeqCst)
     }
 
     /// Returns the group of each share-partition.
@@ -77,6 +97,7 @@ impl Shares {
         let all = self.partitions.lock();
         for share in all.concerned_by(&diff) {
             share.outdated.notify_one();
+            self.report_due.notify_one();
         }
     }
 }
@@ -90,7 +111,7 @@ impl Broker {
         let topics = self.partitions.registry.topics();
         let hosted = self.partitions.find(&topics, TopicRef::Id(key.topic), key.partition)?;
         let epoch = hosted.lock_briefly()?.leader()?.epoch();
-        if !self.leads(&self.image(), &key, epoch) {
+        if self.led_epoch(&self.image(), &key) != Some(epoch) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let mut all = self.shares.partitions.lock();
@@ -99,6 +120,10 @@ impl Broker {
         }
         let share = SharePartition::new(self, key.clone(), hosted, epoch, &account)
             .ok_or(ErrorCode::ReplicaNotAvailable)?;
+        if let pause @ Some(_) = self.first_pause() {
+            share.pause(pause);
+            self.shares.report_due.notify_one();
+        }
         let attachment = share.attach(holder).expect("it is new");
         all.insert(key, Arc::clone(&share));
         self.shares.new.lock().push(share);
@@ -106,18 +131,17 @@ impl Broker {
         Ok(attachment)
     }
 
-    /// Returns whether the metadata says that this broker leads the partition in this epoch.
-    pub(crate) fn leads(&self, image: &Image, key: &Key, epoch: LeaderEpoch) -> bool {
-        let partition =
-            image.topics().by_id(key.topic).and_then(|topic| topic.partition(key.partition));
-        partition.is_some_and(|it| (it.leader, it.leader_epoch) == (Some(self.node_id), epoch))
+    /// Returns the leader epoch, if the metadata says that this broker leads the partition.
+    fn led_epoch(&self, image: &Image, key: &Key) -> Option<LeaderEpoch> {
+        let partition = image.topics().by_id(key.topic)?.partition(key.partition)?;
+        (partition.leader == Some(self.node_id)).then_some(partition.leader_epoch)
     }
 
     /// Describes the share-partitions on this broker, each with its group. `group` selects those of one group.
     pub fn queues(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
         let all = match group {
             Some(group) => Vec::from_iter(self.shares.partitions.lock().of_group(group).cloned()),
-            None => Vec::from_iter(self.shares.partitions.lock().all().cloned()),
+            None => self.shares.all(),
         };
         all.iter().map(|share| (Arc::clone(&share.key.group), share.describe())).collect()
     }

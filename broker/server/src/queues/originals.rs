@@ -1,8 +1,10 @@
 //! The records that dead letters copy. Their memory is reserved before they are read, and again before they are decompressed.
 
+use std::ops::Range;
+
 use engine::partition::Offsets;
 use protocol::Isolation;
-use protocol::batch::{Compression, Record, RecordBatch};
+use protocol::batch::{BatchError, CompressionError, Record, RecordBatch};
 use protocol::ids::Offset;
 
 use super::partition::SharePartition;
@@ -15,10 +17,40 @@ const READ_BYTES_MAX: usize = 1 << 20;
 /// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes once it is decoded.
 const HEADERS_MAX: usize = 10_000;
 
+/// The record that a letter copies.
+pub(super) type Content = Result<Record, Missing>;
+
+/// The reason why a letter lacks the content that it should copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Missing {
+    Deleted,
+    Compacted,
+    Damaged,
+    TooManyHeaders,
+    BatchTooLarge,
+    TooLarge,
+}
+
+impl Missing {
+    /// Returns the value of the header `__dlq.errors.content.missing`.
+    pub(super) fn reason(self) -> &'static str {
+        match self {
+            Self::Deleted => "The record was deleted.",
+            Self::Compacted => "The record was removed by compaction.",
+            Self::Damaged => "The batch of the record is damaged.",
+            Self::TooManyHeaders => "The record has more than 10,000 headers.",
+            Self::BatchTooLarge => "The batch of the record decompresses to more than 64 MiB.",
+            Self::TooLarge => "The record is too large for the dead letter topic.",
+        }
+    }
+}
+
 /// The batches with the records of some letters, still compressed.
 #[derive(Debug)]
 pub(super) struct Originals {
     batches: Vec<RecordBatch>,
+    /// The offsets whose records cannot be had. Compaction has removed any other record that the batches lack.
+    lost: Vec<(Range<i64>, Missing)>,
     /// Letters from this offset on need another read. An earlier one without a record gets no content.
     pub(super) end: i64,
     /// The memory of the batches, as they were read and once they are decompressed.
@@ -27,7 +59,8 @@ pub(super) struct Originals {
 
 impl Originals {
     /// The originals of letters that copy nothing.
-    pub(super) const NONE: Self = Self { batches: Vec::new(), end: i64::MAX, bytes: 0 };
+    pub(super) const NONE: Self =
+        Self { batches: Vec::new(), lost: Vec::new(), end: i64::MAX, bytes: 0 };
 
     /// Returns the memory to reserve for a read.
     pub(super) fn bytes_to_read(broker: &Broker, share: &SharePartition) -> usize {
@@ -59,7 +92,8 @@ impl Originals {
         charge.resize(bytes);
         // Records that retention has deleted get a letter without their content.
         let end = chunk.end().unwrap_or(start).get();
-        let all = Self { batches: chunk.batches, end, bytes };
+        let lost = vec![(0..start.get(), Missing::Deleted)];
+        let all = Self { batches: chunk.batches, lost, end, bytes };
         Ok(Some(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await))
     }
 
@@ -75,32 +109,47 @@ impl Originals {
                 self.end = batch.header().base_offset.get();
                 break;
             }
-            let size = match batch.header().compression() {
-                Compression::None => Some(0),
-                _ => batch.walk(OPENED_BYTES_MAX, |_| {}).ok(),
-            };
-            unpacked += size.unwrap_or(OPENED_BYTES_MAX);
-            if let Some(size) = size {
-                self.bytes += size;
-                self.batches.push(batch);
+            let size = batch.walk(OPENED_BYTES_MAX, |_| {});
+            unpacked += size.as_ref().unwrap_or(&OPENED_BYTES_MAX);
+            let offsets = batch.header().base_offset.get()..batch.header().next_offset().get();
+            match size {
+                Ok(size) => {
+                    self.bytes += size;
+                    self.batches.push(batch);
+                }
+                Err(BatchError::Compression(CompressionError::TooLarge { .. })) => {
+                    self.lost.push((offsets, Missing::BatchTooLarge));
+                }
+                Err(_) => self.lost.push((offsets, Missing::Damaged)),
             }
         }
         self
     }
 
-    /// Decompresses the batches one by one, and returns the records that may be copied.
-    pub(super) fn into_records(self) -> impl Iterator<Item = Record> {
+    /// Returns a function from an offset to its content, which decompresses the batches one by one. The offsets must ascend.
+    pub(super) fn into_contents(self) -> impl FnMut(i64) -> Content {
         let opened =
             self.batches.into_iter().filter_map(|it| it.records_within(OPENED_BYTES_MAX).ok());
-        opened
+        let mut records = opened
             .flat_map(|records| records.with_headers_max(HEADERS_MAX + 1).map_while(Result::ok))
-            .filter(|record| record.headers.len() <= HEADERS_MAX)
+            .peekable();
+        move |offset| {
+            while records.next_if(|record| record.offset.get() < offset).is_some() {}
+            match records.next_if(|record| record.offset.get() == offset) {
+                Some(record) if record.headers.len() <= HEADERS_MAX => Ok(record),
+                Some(_) => Err(Missing::TooManyHeaders),
+                None => {
+                    let lost = self.lost.iter().find(|(offsets, _)| offsets.contains(&offset));
+                    Err(lost.map_or(Missing::Compacted, |(_, why)| *why))
+                }
+            }
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use protocol::batch::{BatchBuilder, BatchOptions, Header};
+    use protocol::batch::{BatchBuilder, BatchOptions, Compression, Header};
     use protocol::ids::TimestampMs;
 
     use super::*;
@@ -113,21 +162,25 @@ mod tests {
             batch.append(TimestampMs(0), None, Some(value), headers);
             batch.build(Offset(offset)).expect("it has a record")
         };
-        Originals { batches: (0..3).map(batch).collect(), end: 3, bytes: 0 }
+        Originals { batches: (0..3).map(batch).collect(), lost: Vec::new(), end: 3, bytes: 0 }
     }
 
     #[test]
     fn a_write_knows_its_decompressed_size_and_opens_only_one_large_batch() {
         let selected = originals(&vec![0; 2 * READ_BYTES_MAX], &[]).select(&[1, 2]);
         assert_eq!((selected.end, selected.bytes / READ_BYTES_MAX), (2, 2));
-        assert_eq!(Vec::from_iter(selected.into_records().map(|it| it.offset)), [Offset(1)]);
+        assert_eq!(
+            Vec::from_iter(selected.batches.iter().map(|it| it.header().base_offset)),
+            [Offset(1)]
+        );
     }
 
     #[test]
     fn a_record_with_too_many_headers_is_not_copied() {
-        for (count, copied) in [(HEADERS_MAX, 1), (HEADERS_MAX + 1, 0)] {
+        for (count, why) in [(HEADERS_MAX, None), (HEADERS_MAX + 1, Some(Missing::TooManyHeaders))]
+        {
             let headers = vec![Header::new("", Some("")); count];
-            assert_eq!(originals(b"job", &headers).select(&[0]).into_records().count(), copied);
+            assert_eq!(originals(b"job", &headers).select(&[0]).into_contents()(0).err(), why);
         }
     }
 }

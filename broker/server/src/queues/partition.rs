@@ -15,12 +15,13 @@ use engine::metadata::Image;
 use engine::partition::Offsets;
 use engine::share::{Changes, Key, QueueSettings, Window};
 use parking_lot::Mutex;
-use platform::watch;
-use protocol::ErrorCode;
+use platform::{Clock, watch};
 use protocol::extension::Queue;
 use protocol::ids::LeaderEpoch;
+use protocol::{ErrorCode, Isolation};
 use tokio::sync::Notify;
 
+use super::handovers::Pause;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::scheduling::{Account, Charge};
@@ -48,16 +49,18 @@ impl Wake for Bell {
     }
 }
 
-/// One partition as one share group sees it, for one leader epoch.
+/// One partition as one share group sees it, for as long as this broker leads it.
 #[derive(Debug)]
 pub(crate) struct SharePartition {
     pub(crate) key: Key,
     pub(crate) hosted: Arc<HostedPartition>,
+    /// The leader epoch in which it was created.
     pub(crate) epoch: LeaderEpoch,
     /// Registered when the window is loaded, so that a group that does not exist leaves no metrics behind.
     pub(crate) metrics: LazyMetrics,
     /// Seeds the hashes of keys, so that a producer cannot make two keys wait for each other.
     pub(crate) seed: u128,
+    clock: Clock,
     state: Mutex<State>,
     /// Notifies its task of new work.
     pub(crate) changed: watch::Sender<()>,
@@ -77,8 +80,22 @@ pub(crate) struct State {
     /// The reason why the state cannot be loaded or stored. No record is acquired meanwhile.
     pub(crate) state_failure: Option<String>,
     pub(crate) dead_letter_failure: Option<String>,
+    pub(super) oversized_letters: Option<String>,
+    /// The offset at which a new group has begun, and a sentence about the records before it. It is shown until the group advances.
+    pub(super) skipped: Option<(i64, String)>,
+    /// The number of fetches that want records, including those that have not joined the queue yet.
+    pub(crate) seats: usize,
     /// The average size of a record in the last read.
     pub(crate) record_bytes: usize,
+    /// True if a fetch has acquired records since the lookout last found a backlog.
+    pub(crate) has_delivered: bool,
+    /// Rung once, when the last fetch leaves the queue.
+    pub(super) lookout: Option<Arc<Bell>>,
+    /// The latest leader epoch. This broker has led in each one since the first.
+    pub(super) epoch: LeaderEpoch,
+    /// True if the topic has been the copy of a link, which may lose records without a change of leader.
+    pub(super) was_copy: bool,
+    pause: Option<Pause>,
     rounds_begun: u64,
     /// The last round that a request waits for.
     round_wanted: u64,
@@ -99,6 +116,20 @@ impl State {
         self.rules = rules(&settings, image);
         self.window.iter_mut().for_each(|window| window.configure(&self.rules));
         self.settings = Arc::new(settings);
+    }
+
+    /// Notes that this broker leads in an epoch. Returns `false` if the log may have lost records: it has missed an epoch, in which
+    /// another broker may have led, or the topic was a copy.
+    pub(super) fn follow_epoch(&mut self, epoch: LeaderEpoch) -> bool {
+        if epoch.get() - 1 == self.epoch.get() && !self.was_copy {
+            self.epoch = epoch;
+        }
+        epoch <= self.epoch
+    }
+
+    /// Returns the window, unless it must deliver nothing.
+    pub(crate) fn open_window(&mut self) -> Option<&mut Window> {
+        self.window.as_mut().filter(|_| self.pause.is_none())
     }
 
     /// Returns the first round that begins from now on.
@@ -165,6 +196,13 @@ impl State {
         if place.and_then(|place| self.queue.remove(place)).is_some() && place == Some(0) {
             self.wanted = None;
         }
+        self.lookout.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
+    }
+
+    /// Estimates the number of records that a fetch would find. Returns `None` if no member could get any, whatever the log has.
+    pub(crate) fn backlog(&self, offsets: &Offsets) -> Option<i64> {
+        self.wanted_offset().filter(|_| self.sessions > 0)?;
+        Some(self.window.as_ref()?.backlog(offsets.visible(isolation(&self.settings)).get()))
     }
 
     /// Returns whether a fetch is in the queue.
@@ -173,8 +211,17 @@ impl State {
     }
 
     fn wanted_offset(&self) -> Option<i64> {
-        self.window.as_ref().filter(|_| self.state_failure.is_none())?.wanted()
+        self.window
+            .as_ref()
+            .filter(|_| self.state_failure.is_none() && self.pause.is_none())?
+            .wanted()
     }
+}
+
+/// Returns the isolation level of a group.
+pub(crate) fn isolation(settings: &GroupSettings) -> Isolation {
+    let is_committed = settings.isolation_level == "read_committed";
+    if is_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
 }
 
 fn rules(settings: &GroupSettings, image: &Image) -> QueueSettings {
@@ -219,7 +266,15 @@ impl SharePartition {
             settings: Arc::new(settings),
             state_failure: None,
             dead_letter_failure: None,
+            oversized_letters: None,
+            skipped: None,
+            seats: 0,
             record_bytes: 1 << 10,
+            has_delivered: false,
+            lookout: None,
+            epoch,
+            was_copy: image.links().is_copy(key.topic),
+            pause: None,
             rounds_begun: 0,
             round_wanted: 0,
             sessions: 0,
@@ -238,6 +293,7 @@ impl SharePartition {
             hosted: Arc::clone(hosted),
             epoch,
             seed: broker.platform.random.uuid().as_u128(),
+            clock: broker.platform.clock,
             state: Mutex::new(state),
             changed: watch::Sender::new(()),
             outdated: Notify::new(),
@@ -268,7 +324,7 @@ impl SharePartition {
         let mut state = self.state.lock();
         let work_for_task = |state: &State| {
             let version = state.window.as_ref().map(Window::version);
-            (version, state.round_wanted, state.sessions, state.is_fetched)
+            (version, state.round_wanted, state.sessions, state.is_fetched, state.pause.is_some())
         };
         let before = work_for_task(&state);
         let result = work(&mut state);
@@ -289,21 +345,33 @@ impl SharePartition {
         self.with(|state| state.window.as_mut().map(work))
     }
 
-    /// Returns the offsets of the log. Closes the share-partition if its leader epoch has ended, even if this broker still leads: the
-    /// coordinator would forget what the window stores about records of a later epoch.
+    /// Returns the offsets of the log. Closes the share-partition if another broker leads, or may have led meanwhile.
     pub(crate) fn check_leader(&self) -> Result<Offsets, ErrorCode> {
-        let partition = self.hosted.lock_briefly();
-        let offsets =
-            partition.and_then(|partition| match partition.leader()?.epoch() == self.epoch {
-                true => Ok(partition.offsets()),
-                false => Err(ErrorCode::NotLeaderOrFollower),
-            });
+        let led =
+            self.hosted.lock_briefly().and_then(|it| Ok((it.leader()?.epoch(), it.offsets())));
+        let offsets = led.and_then(|(epoch, offsets)| {
+            let is_same = epoch == self.epoch || self.state.lock().follow_epoch(epoch);
+            is_same.then_some(offsets).ok_or(ErrorCode::NotLeaderOrFollower)
+        });
         // A stuck disk may come back.
         offsets.inspect_err(|code| {
             if *code != ErrorCode::KafkaStorageError {
                 self.close()
             }
         })
+    }
+
+    /// Stops or resumes the delivery of records.
+    pub(super) fn pause(&self, pause: Option<Pause>) {
+        self.with(|state| state.pause = state.pause.filter(|it| *it == Pause::Stopping).or(pause));
+    }
+
+    /// Returns whether another leader would repeat no work. Dead letters that cannot be written are no reason to wait.
+    pub(super) fn is_quiet(&self) -> bool {
+        let state = self.state.lock();
+        let writes_letters =
+            state.dead_letter_failure.is_none() && state.oversized_letters.is_none();
+        state.window.as_ref().is_none_or(|it| it.is_quiet(writes_letters))
     }
 
     /// Waits until a round is complete. Fails if the share-partition is closed first.
@@ -379,8 +447,11 @@ impl SharePartition {
             archiving: census.archiving,
             obstacles: [
                 state.state_failure.clone(),
+                state.pause.and_then(Pause::obstacle),
                 state.dead_letter_failure.clone(),
+                state.oversized_letters.clone(),
                 census.limit,
+                state.skipped.clone().filter(|it| it.0 == start).map(|it| it.1),
                 (start > end).then(|| format!("The group starts beyond the end of the partition, {end}, and skips the records until then.")),
             ]
             .into_iter()
@@ -402,9 +473,10 @@ pub(crate) struct Attachment {
 
 impl Drop for Attachment {
     fn drop(&mut self) {
+        let now = self.share.clock.instant();
         self.share.with(|state| {
             state.sessions -= 1;
-            state.window.iter_mut().for_each(|window| window.release_all(&self.holder));
+            state.window.iter_mut().for_each(|window| window.release_all(&self.holder, now));
         });
     }
 }

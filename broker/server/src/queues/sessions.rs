@@ -9,6 +9,7 @@ use platform::watch;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId};
 
+use super::pace::Pace;
 use super::partition::Attachment;
 use crate::scheduling::{Account, Charge};
 use crate::telemetry::choices::Holding;
@@ -48,6 +49,7 @@ pub(crate) struct SessionState {
     epoch: i32,
     /// The number of fetches so far, which decides the partition that the next one reads first.
     pub(crate) fetches: usize,
+    pub(crate) pace: Pace,
     pub(crate) partitions: BTreeMap<Place, Subscription>,
     charge: Charge,
 }
@@ -78,6 +80,13 @@ impl Session {
     /// Returns the account that pays for it, and for the share-partitions that it creates.
     pub(crate) fn account(&self) -> Account {
         self.state.lock().charge.account().clone()
+    }
+
+    /// Returns whether its member holds a record, which the end of the session would release.
+    pub(crate) fn holds_records(&self) -> bool {
+        let state = self.state.lock();
+        let mut attachments = state.partitions.values().flat_map(|it| &it.attachment);
+        attachments.any(|it| it.share.with_window(|it| it.is_held_by(&self.holder)) == Some(true))
     }
 
     /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must end.
@@ -128,6 +137,7 @@ impl Sessions {
             state: Mutex::new(SessionState {
                 epoch: 0,
                 fetches: 0,
+                pace: Pace::default(),
                 partitions: BTreeMap::new(),
                 charge,
             }),

@@ -110,6 +110,11 @@ impl Running {
         self.node.failed().await
     }
 
+    /// Waits until share groups have finished the records that they hold.
+    pub(super) async fn drain_queues(&self) {
+        self.node.drain_queues().await;
+    }
+
     /// Stops the broker cleanly: finishes the requests in progress, then stops the node.
     pub async fn stop(self) {
         self.node.hand_over().await;

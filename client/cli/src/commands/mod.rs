@@ -23,6 +23,7 @@ mod group;
 mod link;
 pub(crate) mod placement;
 mod profile;
+mod queue;
 mod quota;
 mod schema;
 mod top;
@@ -49,6 +50,9 @@ pub enum Commands {
     /// List, describe, configure, rewind and delete groups
     #[command(subcommand)]
     Group(group::Group),
+    /// Create queues, and replay their dead letters
+    #[command(subcommand)]
+    Queue(queue::Queue),
     /// Register, check, compare and import the schemas of records
     #[command(subcommand)]
     Schema(schema::Schema),
@@ -91,6 +95,7 @@ impl Commands {
         match self {
             Self::Topic(topic) => topic.run(out).await,
             Self::Group(group) => group.run(out).await,
+            Self::Queue(queue) => queue.run(out).await,
             Self::Schema(schema) => schema.run(out).await,
             Self::Client(client) => client.run(out).await,
             Self::Top(top) => top.run(out).await,
@@ -154,6 +159,8 @@ mod tests {
             "schema config s --compatibility full --mode readonly",
             "schema import --from http://h:1 --follow --interval 1s",
             "group list -o name",
+            "queue create q -g g -p 2 --lock-duration 10m --delivery-limit 3 --backoff 5s --key-order --group-config a=b",
+            "queue replay g -n 5 --from-start --partitioner crc32 --dry-run -o json",
             "group describe g h --brokers h:1",
         ] {
             assert!(accepts(line), "{line}");
@@ -166,6 +173,8 @@ mod tests {
             "topic consume a -g g -p 1",
             "topic produce a --acks 2",
             "topic produce a --message Order",
+            "queue create a b",
+            "queue replay g --partitioner random",
             "schema get",
             "schema check s",
             "schema check s f --accept-losses",

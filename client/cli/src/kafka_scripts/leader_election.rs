@@ -217,6 +217,11 @@ fn print_results(
         match done {
             Ok(()) => elected.push(id),
             Err(error) if is_needless(&error) => unneeded.push(id),
+            Err(error) if Election::is_pending(&error) => {
+                output.line(format!(
+                    "Leader election ({kind}) is pending for partition {id}: {error}"
+                ));
+            }
             Err(error) => refused.push((id, JavaException::from(error))),
         }
     }

@@ -13,7 +13,7 @@ use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use server::telemetry::rows;
 
-use super::visitor::{Visitor, cluster};
+use super::visitor::{Visitor, assert_fails, cluster};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -166,4 +166,26 @@ fn a_cluster_file_creates_a_dead_letter_topic_before_a_group_names_it() {
         .expect("the file is applied");
     assert!(applied.find("dlq.jobs") < applied.find("workers"), "{applied}");
     prints(&at, "group config get workers errors.deadletterqueue.topic.name", "dlq.jobs");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_button_replays_the_dead_letters_that_the_page_counts() {
+    let (cluster, [visitor, ..]) = cluster();
+    let (at, client) = (cluster.bootstrap(), TestClient::to(cluster.brokers[0].address()));
+    run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
+    let (mut member, taken) = take_jobs(&client).await;
+    taken[1..].iter().for_each(|job| member.acknowledge(job, Verdict::Reject));
+    member.commit().await.expect("the verdicts are stored");
+    let page = visitor.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
+    assert!(page.contains("Replay dead letters"), "{page}");
+
+    let path = "/groups/workers/replay";
+    assert_eq!(visitor.post(path, "forged", &[("group", "workers")]).status, 403);
+    assert_fails(visitor.submit(path, &[("group", "other")]), "to confirm");
+    let replay = || visitor.submit(path, &[("group", "workers")]);
+    assert_eq!(replay(), Ok("Replayed 2 dead letters.".into()));
+    assert_eq!(replay(), Ok("Replayed 0 dead letters.".into()));
+    visitor.sees("/groups/workers", "Not replayed yet: 0 in dlq.jobs");
+    prints(&at, "queue replay workers", "replayed 0");
+    prints(&at, "topic consume jobs -o 4 -e -f %k", "bc");
 }

@@ -143,6 +143,7 @@ fn a_user_sees_and_changes_only_what_the_acls_allow() {
         ("/topics/logs/settings", [("key", "retention.ms"), ("value", "1")]),
         ("/settings", [("key", "log.retention.ms"), ("value", "1")]),
         ("/groups/ours/reset", [("offsets", "logs:0:1"), ("", "")]),
+        ("/groups/ours/replay", [("group", "ours"), ("", "")]),
         ("/groups/ours/delete", [("confirm", "ours"), ("", "")]),
     ] {
         assert_fails(ada.submit(path, &fields), "AUTHORIZATION_FAILED");

@@ -78,8 +78,8 @@ async fn settings_stay_within_the_limits_of_the_broker() {
     let queue = Queue::start(&[]).await;
     for (setting, why) in [
         (
-            ("share.delivery.count.limit", "11"),
-            "at most 10 (the broker's group.share.max.delivery.count.limit)",
+            ("share.delivery.count.limit", "1001"),
+            "at most 1000 (the broker's group.share.max.delivery.count.limit)",
         ),
         (("share.session.timeout.ms", "45"), "at least 45000"),
         (("share.auto.offset.reset", "by_duration:1h"), "by_duration:PnDTnHnMn.nS"),
@@ -91,6 +91,27 @@ async fn settings_stay_within_the_limits_of_the_broker() {
             "{refused}"
         );
     }
+}
+
+#[tokio::test]
+async fn locks_and_deliveries_are_raised_and_limited_without_a_restart() {
+    let queue = Queue::start(&[]).await;
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    ada.take(1);
+    let long = [("share.record.lock.duration.ms", "7200000"), ("share.delivery.count.limit", "40")];
+    queue.set(&long).await.expect("they are valid");
+    let await_lock = |ada: &mut Worker, lock| {
+        let is_told = || (ada.fetch(1, 10).acquisition_lock_timeout_ms == lock).then_some(());
+        wait::until("the new lock", LIMIT, is_told).expect("it applies");
+    };
+    await_lock(&mut ada, 7_200_000);
+    for count in 2..=30 {
+        ada.decide(0..1, Verdict::Release);
+        assert_eq!(ada.take(1), [(0, count)]);
+    }
+    queue.run("cluster config set group.share.max.record.lock.duration.ms=60000");
+    await_lock(&mut ada, 60_000);
 }
 
 #[tokio::test]

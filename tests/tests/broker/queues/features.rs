@@ -1,87 +1,12 @@
-//! Dead letters, backoff, delays, expiry and key order.
+//! Backoff, delays, expiry and key order.
 
 use protocol::batch::Compression;
 use sapwood_tests::process::peak_bytes;
 
 use super::*;
 
-fn header<'a>(record: &'a client::consumer::Record, name: &str) -> &'a str {
-    let header = record.headers.iter().find(|it| it.key == name).and_then(|it| it.value.as_deref());
-    std::str::from_utf8(header.expect(name)).expect("text")
-}
-
 fn keyed(key: &'static str) -> Record {
     Record::new(name(TOPIC), vec![b'x'; 100]).key(key)
-}
-
-#[tokio::test]
-async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
-    let copy = ("errors.deadletterqueue.copy.record.enable", "true");
-    let mut queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS), copy]).await;
-    queue.write_batch([
-        keyed("small").header("trace", "7"),
-        Record::new(name(TOPIC), vec![b'x'; 5_000]).key("large"),
-    ]);
-    let mut ada = queue.join("ada");
-    ada.take(2);
-    ada.decide(0..2, Verdict::Reject);
-    let is_explained = async || {
-        queue
-            .describe()
-            .await
-            .obstacles
-            .iter()
-            .any(|why| why.contains("topic dlq.jobs does not exist"))
-    };
-    wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
-    assert_eq!(queue.progress().await, (Some(0), Some(2)));
-    queue.broker.kill();
-    queue.broker.restart().expect("it starts");
-    let mut bob = queue.join("bob");
-    bob.assert_idle();
-    queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
-    let letters = queue.dead_letters(2).await;
-    let names = ["topic", "partition", "offset", "group", "delivery.count", "message"];
-    let values = names.map(|name| header(&letters[0], &format!("__dlq.errors.{name}")));
-    assert_eq!(values, [TOPIC, "0", "0", GROUP, "1", "Offset rejected by client."]);
-    assert_eq!(
-        (header(&letters[0], "trace"), letters[0].key.as_deref()),
-        ("7", Some(&b"small"[..]))
-    );
-    assert_eq!(
-        (header(&letters[1], "__dlq.errors.offset"), &letters[1].value),
-        ("1", &None),
-        "it is too large"
-    );
-    wait::until_async("the end", LIMIT, async || queue.progress().await == (Some(2), Some(0)))
-        .await
-        .expect("they are archived");
-}
-
-#[tokio::test]
-async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
-    let queue = Queue::start_with(&[], |it| {
-        _ = it.set("errors.deadletterqueue.auto.create.topics.enable", "true")
-    })
-    .await;
-    queue.run("topic create dlq.plain");
-    queue.run("topic create dlq.latest -c errors.deadletterqueue.group.enable=true -c cleanup.policy=compact");
-    for (topic, why) in [
-        ("other", "must begin with dlq."),
-        ("__x", "must not begin with __"),
-        ("dlq.plain", "group.enable=true"),
-        ("dlq.latest", "is compacted"),
-    ] {
-        let refused =
-            queue.set(&[("errors.deadletterqueue.topic.name", topic)]).await.expect_err(topic);
-        assert!(refused.to_string().contains(why), "{refused}");
-    }
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
-    queue.write(1);
-    let mut ada = queue.join("ada");
-    ada.take(1);
-    ada.decide(0..1, Verdict::Reject);
-    assert_eq!(queue.dead_letters(1).await[0].value, None, "records are not copied by default");
 }
 
 #[tokio::test]
@@ -138,6 +63,7 @@ async fn due_records_overtake_waiting_ones() {
     offsets.sort_unstable();
     assert_eq!((offsets, queue.describe().await.waiting), (vec![1, 2, 3], 1));
     queue.await_count("malformed_time_headers", "", 1.0);
+    queue.await_count("cut_delays", "", 1.0);
     queue.set(&[("share.delivery.delay.max.ms", "1000")]).await.expect("it is valid");
     assert_eq!(ada.take_offsets(9), [0]);
 }

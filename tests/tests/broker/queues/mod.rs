@@ -2,9 +2,14 @@
 
 mod access;
 mod admin;
+mod commands;
 mod delivery;
+mod dispatch;
 mod faults;
 mod features;
+mod handover;
+mod hints;
+mod letters;
 mod memory;
 mod requests;
 
@@ -296,6 +301,11 @@ impl Worker {
 
 fn name(topic: &str) -> TopicName {
     TopicName::new(topic).expect("a valid name")
+}
+
+fn header<'a>(record: &'a client::consumer::Record, name: &str) -> &'a str {
+    let header = record.headers.iter().find(|it| it.key == name).and_then(|it| it.value.as_deref());
+    std::str::from_utf8(header.expect(name)).expect("text")
 }
 
 fn code(code: i16) -> ErrorCode {

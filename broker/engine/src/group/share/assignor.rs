@@ -1,4 +1,7 @@
-//! The assignor `simple`: spreads partitions evenly, shares each one if there are more members than partitions, and moves few of them.
+//! The assignor `simple`: gives every member all partitions of its topics, so that any idle member can take any record.
+//!
+//! A fetch visits all partitions of its session. So if there are very many, each member gets a part of them. Members revoke
+//! nothing, so the parts need not be sticky.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +11,8 @@ use protocol::ids::TopicId;
 use super::{Partitions, ShareGroup, candidates};
 use crate::group::ids::MemberId;
 
-type Partition = (TopicId, i32);
+/// The number of partitions that a member gets at most, unless more are needed to give each partition two members.
+const PARTITIONS_MAX: usize = 256;
 
 /// Returns the target of each member. `topics` has the partitions that can be assigned.
 pub(super) fn assign<'a>(
@@ -32,61 +36,41 @@ pub(super) fn assign<'a>(
             .into_iter()
             .for_each(|all| pools.entry(all).or_default().push(topic));
     }
-    let mut former = BTreeMap::new();
-    for (id, target) in &group.targets {
-        let topics = target.topic_partitions.iter();
-        former.extend(topics.map(|it| ((id, TopicId(it.topic_id)), &it.partitions)));
+    let mut subscribed = BTreeMap::<&MemberId, usize>::new();
+    for (members, topics) in &pools {
+        let count: usize = topics.iter().map(|(_, indexes)| indexes.len()).sum();
+        members.iter().for_each(|member| *subscribed.entry(member).or_default() += count);
     }
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id, Partitions::new())).collect();
     for (members, topics) in &pools {
         let partitions =
             topics.iter().flat_map(|(id, indexes)| indexes.iter().map(|index| (*id, *index)));
-        let partitions = &BTreeSet::<Partition>::from_iter(partitions);
-        let before = members.iter().map(|member| {
-            let own =
-                topics.iter().filter_map(|(id, _)| Some((*id, *former.get(&(*member, *id))?)));
-            own.flat_map(|(id, indexes)| indexes.iter().map(move |index| (id, *index))).collect()
-        });
-        for (id, own) in members.iter().zip(spread(partitions, before.collect())) {
-            own.into_iter().for_each(|(topic, index)| {
-                _ = targets.entry(id).or_default().entry(topic).or_default().insert(index)
-            });
+        let partitions = Vec::from_iter(partitions);
+        let widest = members.iter().map(|member| subscribed[member]).max().unwrap_or(1);
+        let sharing = sharing(widest, members.len());
+        for (id, own) in members.iter().zip(spread(&partitions, sharing, members.len())) {
+            let target = targets.entry(id).or_default();
+            own.into_iter()
+                .for_each(|(topic, index)| _ = target.entry(topic).or_default().insert(index));
         }
     }
     targets
 }
 
-/// Spreads partitions over members, each of which is given as its former partitions.
-fn spread<P: Copy + Ord>(
-    partitions: &BTreeSet<P>,
-    mut members: Vec<BTreeSet<P>>,
-) -> Vec<BTreeSet<P>> {
-    let sharing = members.len().div_ceil(partitions.len());
-    let (least, mut extra) =
-        (sharing * partitions.len() / members.len(), sharing * partitions.len() % members.len());
-    let mut lacking: BTreeMap<P, usize> =
-        partitions.iter().map(|partition| (*partition, sharing)).collect();
-    for own in &mut members {
-        let (most, mut kept) = (least + usize::from(extra > 0), 0);
-        own.retain(|partition| {
-            let room = lacking.get_mut(partition).filter(|room| **room > 0 && kept < most);
-            room.map(|room| (*room, kept) = (*room - 1, kept + 1)).is_some()
-        });
-        extra -= usize::from(kept > least);
+/// Returns the number of members that read each partition, if a member subscribes to at most this many.
+fn sharing(partitions: usize, members: usize) -> usize {
+    (members * PARTITIONS_MAX / partitions).max(2).min(members)
+}
+
+/// Gives each partition to `sharing` consecutive members, and returns the partitions of each member.
+fn spread<P: Copy>(partitions: &[P], sharing: usize, members: usize) -> Vec<Vec<P>> {
+    let mut all = vec![Vec::new(); members];
+    for (number, partition) in partitions.iter().enumerate() {
+        let first = number * members / partitions.len();
+        (first..first + sharing).for_each(|member| all[member % members].push(*partition));
     }
-    let mut by_load: BTreeSet<_> =
-        members.iter().enumerate().map(|(at, own)| (own.len(), at)).collect();
-    for partition in
-        lacking.into_iter().flat_map(|(partition, room)| std::iter::repeat_n(partition, room))
-    {
-        let found = by_load.iter().copied().find(|(_, at)| !members[*at].contains(&partition));
-        let (load, at) = found.expect("a partition needs no more members than there are");
-        by_load.remove(&(load, at));
-        by_load.insert((load + 1, at));
-        members[at].insert(partition);
-    }
-    members
+    all
 }
 
 #[cfg(test)]
@@ -94,27 +78,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_partition_and_every_member_has_its_share_and_a_repetition_moves_nothing() {
-        for partitions in (1..14).map(|count| BTreeSet::from_iter(0..count)) {
-            let mut members = Vec::new();
-            for count in (1..20_usize).chain((1..20).rev()) {
-                members.resize(count, BTreeSet::new());
-                members = spread(&partitions, members);
-                let loads = || members.iter().map(BTreeSet::len);
-                assert!(
-                    loads().min() >= Some(1)
-                        && loads().max() <= loads().min().map(|least| least + 1),
-                    "{members:?}"
-                );
-                let sharing =
-                    |partition| members.iter().filter(|own| own.contains(partition)).count();
-                assert!(
-                    partitions
-                        .iter()
-                        .all(|partition| sharing(partition) == count.div_ceil(partitions.len())),
-                    "{members:?}"
-                );
-                assert_eq!(spread(&partitions, members.clone()), members);
+    fn members_get_all_partitions_or_equal_parts_that_overlap() {
+        for count in [1, 8, 256, 257, 700, 3_000] {
+            for members in (1..20).chain([200, 1_000]) {
+                let readers = sharing(count, members);
+                assert!(readers == members || (readers >= 2 && count > PARTITIONS_MAX));
+                let all = spread(&Vec::from_iter(0..count), readers, members);
+                let least = readers * count / members;
+                assert!(least <= PARTITIONS_MAX || readers <= 2);
+                assert!(all.iter().all(|own| (least.max(1)..=least + 1).contains(&own.len())));
+                let mut seen = vec![0; count];
+                all.into_iter().flat_map(BTreeSet::from_iter).for_each(|it| seen[it] += 1);
+                assert_eq!(seen, vec![readers; count]);
             }
         }
     }

@@ -43,7 +43,7 @@ impl Window {
         }
         for (offsets, kind) in ranges {
             let records = match kind {
-                RELEASE => self.release(offsets, Some(now), |_, _| true),
+                RELEASE => self.release(offsets, now, |_, _| true),
                 _ => self.change(offsets, |window, slot| {
                     let Slot::Held(count, member, _) = slot.clone() else { return None };
                     Some(match kind {
@@ -98,15 +98,15 @@ impl Window {
         Ok(ranges)
     }
 
-    /// Releases the records of a member whose session has ended. They are available at once.
-    pub fn release_all(&mut self, member: &str) {
-        self.release(ALL, None, |holder, _| holder == member);
+    /// Releases the records of a member whose session has ended.
+    pub fn release_all(&mut self, member: &str, now: Instant) {
+        self.release(ALL, now, |holder, _| holder == member);
     }
 
     pub(super) fn expire_locks(&mut self, now: Instant) {
         if self.next_expiry.is_some_and(|at| at <= now) {
             self.tally.lock_timeouts +=
-                self.release(ALL, Some(now), |_, until| until <= now).unsigned_abs();
+                self.release(ALL, now, |_, until| until <= now).unsigned_abs();
             let ends = self.locks(ALL).filter_map(|(_, slot)| {
                 if let Slot::Held(.., until) = slot { Some(*until) } else { None }
             });
@@ -114,11 +114,12 @@ impl Window {
         }
     }
 
-    /// Releases the records for whose holder and deadline `is_over` holds. Their backoff begins at `failed_at`. Returns their number.
+    /// Releases the records for whose holder and deadline `is_over` holds. Returns their number. Every failed delivery
+    /// ends here, so the backoff and the delivery limit apply to all of them.
     fn release(
         &mut self,
         offsets: Range<i64>,
-        failed_at: Option<Instant>,
+        now: Instant,
         is_over: impl Fn(&str, Instant) -> bool,
     ) -> i64 {
         let ended = |(offsets, slot): (_, &Slot)| match slot {
@@ -127,13 +128,13 @@ impl Window {
         };
         let (cause, mut released) = (Cause::DeliveryLimit, 0);
         for (offsets, count) in Vec::from_iter(self.locks(offsets).filter_map(ended)) {
-            let slot = match failed_at {
-                _ if count >= self.settings.delivery_limit => {
-                    self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count, cause });
-                    self.given_up(count, cause)
-                }
-                Some(at) if !self.settings.backoff.is_zero() => Slot::Resting(count, at),
-                _ => Slot::Available(count),
+            let slot = if count >= self.settings.delivery_limit {
+                self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count, cause });
+                self.given_up(count, cause)
+            } else if self.settings.backoff.is_zero() {
+                Slot::Available(count)
+            } else {
+                Slot::Resting(count, now)
             };
             released += self.change(offsets, |_, _| Some(slot.clone()));
         }

@@ -9,8 +9,8 @@ use protocol::ids::TimestampMs;
 use super::{ALL, Cause, GivenUp, SPLIT_RANGES_MAX, Slot, Waiting, Window};
 use crate::machine::Instant;
 
-/// The number of records by which a whole batch may exceed the limit on locks.
-const BATCH_RECORDS_MAX: i64 = 10_000;
+/// The number of ranges after which the estimate of a backlog stops counting.
+const COUNTED_RANGES_MAX: usize = 256;
 
 /// A batch in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,10 +43,8 @@ pub struct RecordFacts {
 pub struct Demand {
     /// The member.
     pub member: Arc<str>,
-    /// The number of records.
+    /// The maximum number of records. It is strict in both acquire modes of KIP-1206, because librdkafka cannot choose one.
     pub records: i64,
-    /// True if that number is a strict limit (KIP-1206). Otherwise, the last batch is acquired whole, unless it is huge.
-    pub is_exact: bool,
     /// True if the response already has records of other partitions. A last delivery must not join them.
     pub has_others: bool,
 }
@@ -93,7 +91,28 @@ impl Window {
             None => has_room.then_some(self.end),
         };
         let first = self.eligible(ALL).next().map(|(range, _)| range.start);
-        first.or(new.map(|new| new.max(self.start))).filter(|_| self.held < self.settings.locks_max)
+        first.or(new).filter(|_| self.held < self.settings.locks_max)
+    }
+
+    /// Estimates the number of records that members could acquire from a log with this end. Records that it has not seen count too.
+    pub fn backlog(&self, log_end: i64) -> i64 {
+        let ranges = self.eligible(ALL).take(COUNTED_RANGES_MAX);
+        let known: i64 = ranges.map(|(range, _)| range.end - range.start).sum();
+        let all = known + (log_end - self.unread()).max(0);
+        self.wanted().map_or(0, |_| all.min(self.settings.locks_max - self.held))
+    }
+
+    /// Returns the end of the last record in a range that is not finished. A read need not go further.
+    pub fn unfinished_end(&self, offsets: Range<i64>) -> i64 {
+        match self.slots.within(offsets.clone()).next_back() {
+            Some((last, _)) if offsets.end <= self.end => last.end,
+            _ => offsets.end,
+        }
+    }
+
+    /// Returns the first offset that it has to be shown.
+    fn unread(&self) -> i64 {
+        self.needs_records_from().unwrap_or(self.end)
     }
 
     /// Returns the offset from which [`Window::acquire`] needs the records of the batches, if it does.
@@ -124,7 +143,7 @@ impl Window {
     ) -> Vec<Acquired> {
         let (mut acquired, mut at) = (Vec::<Acquired>::new(), from);
         // The state may have changed since the read began.
-        if from > self.waiting.as_ref().map_or(self.end, |waiting| waiting.known.max(self.start)) {
+        if from > self.unread() {
             return acquired;
         }
         let mut left = demand.records;
@@ -140,11 +159,7 @@ impl Window {
             at = batch.offsets.end;
             date.into_iter().for_each(|date| self.expire_records(batch.offsets.clone(), date));
             for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
-                let most = if demand.is_exact {
-                    left.min(self.settings.locks_max - self.held)
-                } else {
-                    BATCH_RECORDS_MAX + self.settings.locks_max - self.held
-                };
+                let most = left.min(self.settings.locks_max - self.held);
                 let piece = self.piece(range.end - range.start, count);
                 let must_wait = demand.has_others && self.is_last_delivery(count.saturating_add(1));
                 if most <= 0 || must_wait || (piece.is_some() && !acquired.is_empty()) {
@@ -174,7 +189,7 @@ impl Window {
     }
 
     fn knows_part_of(&self, batch: &Batch) -> bool {
-        batch.is_delivered && self.waiting.as_ref().is_some_and(|it| it.known > batch.offsets.start)
+        batch.is_delivered && self.unread() > batch.offsets.start
     }
 
     /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it cannot.
@@ -200,13 +215,13 @@ impl Window {
             self.skip(at..facts.offset);
             at = facts.offset + 1;
             let slot = self.slots.get(facts.offset);
-            self.waiting
-                .iter_mut()
-                .zip(slot)
-                .for_each(|(waiting, slot)| waiting.add(facts, slot, &self.settings));
+            if let Some((waiting, slot)) = self.waiting.as_mut().zip(slot) {
+                waiting.add(facts, slot, &self.settings);
+                self.tally.cut_delays += u64::from(self.settings.cuts_delay_of(facts));
+            }
         }
         self.skip(at..end);
-        self.waiting.iter_mut().for_each(|waiting| waiting.known = end);
+        self.pass_finished(end);
         true
     }
 

@@ -51,6 +51,11 @@ impl Window {
         census
     }
 
+    /// Returns whether this member holds a record.
+    pub fn is_held_by(&self, member: &str) -> bool {
+        self.locks(ALL).any(|(_, slot)| matches!(slot, Slot::Held(_, it, ..) if **it == *member))
+    }
+
     fn limit(&self) -> Option<String> {
         let (locks, tracked) = (self.settings.locks_max, self.settings.waiting_max);
         Some(match &self.waiting {

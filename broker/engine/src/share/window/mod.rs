@@ -100,6 +100,8 @@ pub struct Tally {
     pub lock_timeouts: u64,
     /// The unfinished records that were deleted from the log.
     pub deleted: u64,
+    /// The records that ask for a longer delay than `share.delivery.delay.max.ms`.
+    pub cut_delays: u64,
     /// The records that were given up, other than by a member.
     pub abandoned: Vec<GivenUp>,
 }
@@ -189,7 +191,7 @@ impl Window {
     /// Applies new settings.
     pub fn configure(&mut self, settings: &QueueSettings) {
         if *settings != self.settings {
-            // Each record is read again. One whose predecessor has finished waits no longer for that to be stored.
+            // Each unfinished record is read again. One whose predecessor has finished waits no longer for that to be stored.
             self.waiting = settings.reads_records().then(|| Waiting::new(self.start));
             self.settings = settings.clone();
             let backoff = |(range, slot)| settings.backoff_of(&range, slot);
@@ -215,6 +217,13 @@ impl Window {
                 || (has_backoff && matches!(slot, Slot::Available(1..) | Slot::Resting(..)))
         };
         self.written.1 == self.version && !self.slots.within(ALL).any(is_pending)
+    }
+
+    /// Returns whether another leader would repeat no work: everything is stored, and no member holds a record. Dead letters count
+    /// only if `awaits_letters`.
+    pub fn is_quiet(&self, awaits_letters: bool) -> bool {
+        let is_at_work = |(_, slot): (_, &Slot)| awaits_letters || matches!(slot, Slot::Held(..));
+        self.written.1 == self.version && !self.locks(ALL).any(is_at_work)
     }
 
     /// Returns the number of changes so far.
@@ -342,7 +351,16 @@ impl Window {
         }
         self.start = self.slots.within(ALL).next().map_or(self.end, |(range, _)| range.start);
         self.dirty.remove(0..self.start);
+        self.pass_finished(self.start.max(self.log_start));
         records
+    }
+
+    /// Notes that the records before `shown` need not be read, and neither do the finished ones that follow them.
+    fn pass_finished(&mut self, shown: i64) {
+        if let Some(waiting) = &mut self.waiting {
+            let next = self.slots.within(waiting.known.max(shown)..i64::MAX).next();
+            waiting.known = next.map_or(self.end, |(range, _)| range.start);
+        }
     }
 
     /// Returns the slot of a record that will not be delivered again.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Slot;
+use super::{RecordFacts, Slot};
 use crate::machine::Instant;
 
 /// The settings of a share group that decide which records a window delivers.
@@ -65,6 +65,12 @@ impl QueueSettings {
             || self.time_header.is_some()
             || self.ttl_ms.is_some()
             || self.has_key_order
+    }
+
+    /// Returns whether a record is due before the time in its header, because it asks for too long a delay.
+    pub(super) fn cuts_delay_of(&self, facts: &RecordFacts) -> bool {
+        let latest = facts.timestamp.saturating_add(self.delay_max_ms);
+        facts.wanted_at.is_some_and(|at| at > latest)
     }
 
     /// Returns the time at which a resting range becomes available, with its start and its end.

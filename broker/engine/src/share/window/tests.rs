@@ -36,7 +36,7 @@ impl Queue {
     }
 
     /// Returns the acquired offsets with their delivery counts.
-    fn fetch(&mut self, member: &str, records: i64, is_exact: bool) -> Vec<(i64, i16)> {
+    fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i16)> {
         let (now, date) = (self.now(), Some(TimestampMs(self.now_ms as i64)));
         self.window.pass_time(now, date);
         let Some(from) = self.window.wanted().filter(|from| *from < self.log_end) else {
@@ -56,7 +56,7 @@ impl Queue {
         };
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
         let acquired = self.window.acquire(
-            &Demand { member: member.into(), records, is_exact, has_others: false },
+            &Demand { member: member.into(), records, has_others: false },
             (now, date),
             from,
             &batches,
@@ -68,7 +68,7 @@ impl Queue {
     }
 
     fn offsets(&mut self, member: &str, records: i64) -> Vec<i64> {
-        self.fetch(member, records, true).into_iter().map(|(offset, _)| offset).collect()
+        self.fetch(member, records).into_iter().map(|(offset, _)| offset).collect()
     }
 
     fn acknowledge(
@@ -119,7 +119,7 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     let settings =
         QueueSettings { has_key_order: true, waiting_max: 10, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = Demand { member: "a".into(), records: 5, is_exact: true, has_others: false };
+    let demand = Demand { member: "a".into(), records: 5, has_others: false };
     let mut fetch = |shown: Range<i64>| {
         let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
         let offsets = 0..shown.end;
@@ -142,7 +142,7 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
 fn a_window_skips_compacted_records_but_not_omitted_ones() {
     let settings = QueueSettings { has_key_order: true, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = Demand { member: "a".into(), records: 10, is_exact: true, has_others: false };
+    let demand = Demand { member: "a".into(), records: 10, has_others: false };
     let mut fetch = |records_from| {
         let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
         let records = Some((5..10).map(facts).collect());
@@ -158,7 +158,7 @@ fn a_window_skips_compacted_records_but_not_omitted_ones() {
 #[test]
 fn acknowledgements_apply_as_a_whole_and_only_to_their_holder() {
     let mut queue = Queue::new(QueueSettings::default(), 20);
-    assert_eq!(queue.fetch("a", 1, false).len(), 10, "a whole batch");
+    assert_eq!(queue.offsets("a", 10).len(), 10);
     assert_eq!(queue.acknowledge("b", 0..1, ACCEPT), Err(ErrorCode::InvalidRecordState));
     assert_eq!(queue.acknowledge("a", 0..11, ACCEPT), Err(ErrorCode::InvalidRecordState));
     assert_eq!(queue.acknowledge("a", 0..1, 5), Err(ErrorCode::InvalidRequest));
@@ -176,7 +176,7 @@ fn a_poison_record_costs_only_itself() {
     let (mut queue, mut accepted) = (Queue::new(QueueSettings::default(), 10), BTreeSet::new());
     while let records @ [_, ..] = &queue.offsets("a", 100)[..] {
         if records.contains(&6) {
-            queue.window.release_all("a");
+            queue.window.release_all("a", queue.now());
         } else {
             records
                 .iter()
@@ -260,12 +260,47 @@ fn a_shorter_backoff_applies_to_the_records_that_wait() {
 }
 
 #[test]
+fn a_loaded_window_reads_only_its_unfinished_records() {
+    let settings = QueueSettings { ttl_ms: Some(60_000), ..QueueSettings::default() };
+    let finished = [1..500, 501..900].map(|range| Outcome::Acknowledged.batch(&range, 1));
+    let mut queue = Queue::new(settings.clone(), 1_000);
+    queue.window = Window::load(settings, queue.now(), (0, false), &finished);
+    assert_eq!(queue.window.unfinished_end(0..100), 1);
+    for (offset, next) in [(0, 500), (500, 900)] {
+        assert_eq!((queue.offsets("a", 1), queue.window.wanted()), (vec![offset], Some(next)));
+    }
+    assert_eq!(queue.window.backlog(1_000), 100);
+}
+
+/// Regression: the window wanted to read the deleted record until its lock ended.
+#[test]
+fn a_held_record_that_was_deleted_is_not_read_again() {
+    let settings = QueueSettings { ttl_ms: Some(60_000), ..QueueSettings::default() };
+    let mut queue = Queue::new(settings.clone(), 100);
+    queue.offsets("a", 1);
+    queue.window.configure(&QueueSettings { delivery_limit: 9, ..settings });
+    queue.window.follow_log_start(50);
+    assert_eq!(queue.window.wanted(), Some(50));
+}
+
+#[test]
+fn a_crowded_window_delivers_the_known_part_of_a_batch() {
+    let mut queue = Queue::new(QueueSettings::default(), 10);
+    queue.offsets("a", 2);
+    queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
+    queue.store();
+    queue.fail_over();
+    queue.window.set_crowded(true);
+    assert_eq!(queue.offsets("a", 9), [0]);
+}
+
+#[test]
 fn deleted_records_are_given_up_once_nobody_holds_them() {
     let mut queue = Queue::new(QueueSettings::default(), 100);
     queue.offsets("a", 2);
     queue.window.follow_log_start(50);
     assert_eq!((queue.window.start, queue.offsets("b", 1)), (0, vec![50]));
-    queue.window.release_all("a");
+    queue.window.release_all("a", queue.now());
     assert_eq!((queue.window.start, queue.window.take_tally().deleted), (50, 50));
 }
 
@@ -282,10 +317,11 @@ proptest! {
         let (mut holders, mut finished, mut stored) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
         let drain = (0..60).flat_map(|_| [(11, 0, 0), (11, 0, 0), (0, 0, 59), (8, 0, 0), (9, 0, 0)]);
         for (event, member, number) in events.into_iter().chain(drain) {
-            let member = ["a", "b", "c"][member];
+            let (member, before) = (["a", "b", "c"][member], holders.len());
             let own = Vec::from_iter(holders.iter().filter(|(_, holder)| **holder == member).map(|(offset, _)| *offset));
             match event {
-                0..3 => for (offset, _) in queue.fetch(member, number + 1, event > 0) {
+                0..3 => for (offset, _) in queue.fetch(member, number + 1) {
+                    prop_assert!(holders.len() - before <= number as usize, "it has asked for fewer");
                     prop_assert!(holders.insert(offset, member).is_none() && !finished.contains(&offset), "{offset}");
                     prop_assert!(!has_key_order || offset < 3 || stored.contains(&(offset - 3)), "{offset} overtakes its key");
                 },

@@ -11,6 +11,7 @@ use crate::share::ranges::{ALL, RangeMap};
 /// The times and keys of the unfinished records below `known`.
 #[derive(Clone, Debug)]
 pub(super) struct Waiting {
+    /// The first unfinished record that the window was not shown, or else the window's end.
     pub(super) known: i64,
     records: BTreeMap<i64, Entry>,
     /// The records that are not due yet, by their times.

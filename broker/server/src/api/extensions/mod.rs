@@ -18,6 +18,7 @@ mod describe_store;
 mod describe_tails;
 mod describe_uploads;
 mod free_space;
+mod hint_backlogs;
 mod import_users;
 mod list_backups;
 mod list_clients;

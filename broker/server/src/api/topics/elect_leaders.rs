@@ -1,15 +1,18 @@
 //! ElectLeaders (key 43): elects the preferred leaders, or an unclean leader where no in-sync replica is alive (KIP-460).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use engine::controller::{self, ApiError, Election, SubmitError, UncleanElections};
 use indexmap::IndexMap;
 use protocol::ids::{PartitionIndex, TopicPartition};
 use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse, TopicName};
+use tokio::time::{Instant, timeout_at};
 
 use crate::Broker;
 use crate::api::call::CHANGES_MAX;
+use crate::api::convert::duration;
 use crate::api::prelude::*;
 use crate::api::shape::push;
 use crate::replication::leaderless::{candidates, leaderless};
@@ -19,6 +22,9 @@ const PREFERRED: i8 = 0;
 
 /// The type of an unclean election, which may lose records. Version 0 does not have it.
 const UNCLEAN: i8 = 1;
+
+/// The interval at which a pending election is repeated, because a new controller does not know it.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Api for ElectLeadersRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -65,13 +71,12 @@ impl Api for ElectLeadersRequest {
             named.collect()
         });
         let unclean = version >= 1 && request.election_type == UNCLEAN;
+        // The response must arrive before the client gives up.
+        let deadline = Instant::now() + duration(request.timeout_ms) * 9 / 10;
         Stage::Running(Box::pin(async move {
             let elected = match unclean {
                 true => elect_unclean(&broker, partitions).await,
-                false => {
-                    let elect = controller::ElectLeaders { unclean: false, partitions };
-                    broker.controller.submit(elect).await
-                }
+                false => elect_preferred(&broker, partitions, deadline).await,
             };
             match elected {
                 Ok(elections) => Stage::Ready(to_response(elections, asks_for_all)),
@@ -79,6 +84,31 @@ impl Api for ElectLeadersRequest {
             }
         }))
     }
+}
+
+/// Elects the preferred replicas. Waits until the deadline for elections that share groups hold up.
+async fn elect_preferred(
+    broker: &Broker,
+    partitions: Option<Vec<(String, PartitionIndex)>>,
+    deadline: Instant,
+) -> Result<Vec<Election>, SubmitError> {
+    let elect = |partitions| {
+        broker.controller.submit(controller::ElectLeaders { unclean: false, partitions })
+    };
+    let mut images = broker.controller.subscribe();
+    let mut elections = elect(partitions).await?;
+    while Instant::now() < deadline && elections.iter().any(Election::is_pending) {
+        let repeat_at = deadline.min(Instant::now() + REPEAT_INTERVAL);
+        drop(timeout_at(repeat_at, images.changed()).await);
+        let pending = Vec::from_iter(elections.iter_mut().filter(|it| it.is_pending()));
+        let names = pending.iter().map(|it| (it.topic.clone(), it.partition)).collect();
+        let Ok(Ok(repeated)) = timeout_at(deadline, elect(Some(names))).await else { break };
+        for (election, Election { outcome, .. }) in pending.into_iter().zip(repeated) {
+            let is_done = |why: &ApiError| why.code == ErrorCode::ElectionNotNeeded;
+            election.outcome = outcome.or_else(|why| is_done(&why).then_some(()).ok_or(why));
+        }
+    }
+    Ok(elections)
 }
 
 /// Elects the live replicas with the longest logs.

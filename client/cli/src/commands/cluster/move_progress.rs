@@ -199,11 +199,13 @@ impl Outlook {
 /// Describes the progress in one line.
 pub(super) fn summary(moves: &[Moving], outlook: Outlook) -> String {
     let left = moves.iter().map(|one| one.total() - one.copied()).sum();
+    let waits = left == 0 && moves.iter().any(|one| matches!(one.route, Route::Brokers { .. }));
     format!(
-        "{} in progress, {} to copy, {}",
+        "{} in progress, {} to copy, {}{}",
         counted(moves.len(), "move"),
         size(left),
-        outlook.text()
+        outlook.text(),
+        if waits { "; a leader may wait for share groups to finish their records" } else { "" }
     )
 }
 

@@ -299,7 +299,12 @@ impl MoveArgs {
             return Ok(false);
         }
         // Without `--wait`, the controller's periodic check elects the leaders of partitions that are still moving.
-        admin.elect_leaders(Election::Preferred, None).await?;
+        let elections = admin.elect_leaders(Election::Preferred, None).await?;
+        if elections.iter().any(|(_, elected)| elected.as_ref().is_err_and(Election::is_pending)) {
+            terminal::note(
+                "note: some leaders change when share groups have finished the records that they hold",
+            );
+        }
         if self.wait && (plan.action().is_some() || !Moving::among(plan.survey).is_empty()) {
             writeln!(out, "all moves have finished")?;
         }

@@ -100,7 +100,7 @@ impl Create {
 }
 
 /// Warns of topics with one replica, unless the cluster has only one broker.
-async fn warn_of_single_replicas(admin: &Admin, names: Vec<String>) {
+pub(crate) async fn warn_of_single_replicas(admin: &Admin, names: Vec<String>) {
     if names.is_empty() {
         return;
     }

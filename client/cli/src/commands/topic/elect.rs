@@ -76,6 +76,10 @@ impl Elect {
             match elected {
                 // A leader was elected in the meantime.
                 Err(error) if error.code() == Some(ErrorCode::ElectionNotNeeded) => {}
+                Err(error) if Election::is_pending(&error) => writeln!(
+                    out,
+                    "{of} gets its leader when share groups have finished the records that they hold"
+                )?,
                 Err(error) => outcome.failed(error.into()),
                 Ok(()) => writeln!(out, "elected a leader for {of}")?,
             }

@@ -34,6 +34,7 @@ use client::cluster::{Cluster, ClusterView, TopicSelection};
 use client::error::Error;
 use protocol::ids::{TopicName, TopicPartition};
 
+pub(super) use self::create::warn_of_single_replicas;
 use super::configs::Config;
 use crate::args::PartitionsArg;
 use crate::failure::Failure;

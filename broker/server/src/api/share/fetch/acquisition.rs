@@ -7,10 +7,10 @@ use std::time::Duration;
 use config::GroupSettings;
 use engine::partition::Offsets;
 use engine::share::{Acquired, Demand, Key};
+use protocol::ErrorCode;
 use protocol::acl::ResourceType;
 use protocol::ids::Offset;
 use protocol::messages::ShareFetchRequest;
-use protocol::{ErrorCode, Isolation};
 use tokio::time::{Instant, timeout_at};
 
 use super::opening;
@@ -25,7 +25,7 @@ use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
 use crate::logs::remote::cache::{Arrival, NotRead};
-use crate::queues::partition::{Attachment, Bell, SharePartition};
+use crate::queues::partition::{Attachment, Bell, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
 use crate::scheduling::Charge;
 use crate::telemetry::choices::Holding;
@@ -42,13 +42,24 @@ const SCATTERED_BYTES_MIN: usize = 256 << 10;
 struct Turn {
     from: i64,
     settings: Arc<GroupSettings>,
-    /// The average size of a record.
-    record_bytes: usize,
+    /// The estimated size of the records to read.
+    bytes: usize,
     /// The offset from which the window needs the records of the batches.
     open_from: Option<i64>,
 }
 
 impl Turn {
+    /// Plans a read of somewhat more than `records`, which ends before a long run of finished ones.
+    fn new(state: &State, from: i64, records: i64) -> Option<Self> {
+        let (window, settings) = (state.window.as_ref()?, Arc::clone(&state.settings));
+        let mut turn = Self { from, settings, bytes: 0, open_from: window.needs_records_from() };
+        let least = if turn.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
+        let span = (records.min(turn.settings.locks_max.into()) * 3 / 2).max(least as i64);
+        let span = window.unfinished_end(from..from.saturating_add(span)) - from;
+        turn.bytes = state.record_bytes.saturating_mul(span as usize);
+        Some(turn)
+    }
+
     /// Returns whether records may wait, so that the wanted ones lie among others.
     fn is_scattered(&self) -> bool {
         self.open_from.is_some() || !self.settings.backoff.is_zero()
@@ -69,6 +80,9 @@ pub(super) struct Acquisition {
     arrivals: Vec<Arrival>,
     /// The partitions, in the order in which they are read.
     seats: Vec<(Place, Result<Seat, ErrorCode>)>,
+    /// The number of records that the member has asked for, and the number that it may take although others wait.
+    records_max: i64,
+    quick_records: i64,
     /// The records and bytes that the response still has room for.
     demand: Demand,
     bytes_left: usize,
@@ -92,6 +106,7 @@ impl Acquisition {
         let first = state.fetches % places.len().max(1);
         places.rotate_left(first);
         state.fetches += 1;
+        let quick_records = if fetches { state.pace.note_fetch(Instant::now()) } else { 0 };
         drop(state);
         let memory = call.peer.account(&broker).charge(Holding::Responses, 0);
         let limit = affordable_bytes(memory.account()).min(broker.config().network.fetch_max_bytes);
@@ -103,12 +118,9 @@ impl Acquisition {
             bell: Arc::default(),
             arrivals: Vec::new(),
             seats: Vec::new(),
-            demand: Demand {
-                member: Arc::clone(&session.holder),
-                records: request.max_records.into(),
-                is_exact: request.share_acquire_mode == 1,
-                has_others: false,
-            },
+            records_max: request.max_records.into(),
+            quick_records,
+            demand: Demand { member: Arc::clone(&session.holder), records: 0, has_others: false },
             bytes_left: usize::try_from(request.max_bytes).unwrap_or(0).min(limit),
             bytes_min: usize::try_from(request.min_bytes.min(request.max_bytes))
                 .unwrap_or(0)
@@ -147,8 +159,7 @@ impl Acquisition {
                 attachment
             }
         };
-        let round = attachment.share.with(|state| state.next_round());
-        Ok(Seat { attachment, bell: Arc::clone(&self.bell), round, is_queued: false, parked: None })
+        Ok(Seat::new(attachment, Arc::clone(&self.bell)))
     }
 
     /// Returns the records and the errors of the partitions that have any.
@@ -164,8 +175,11 @@ impl Acquisition {
             }
         }
         let mut reseated = BTreeSet::new();
+        let (broker, group) = (Arc::clone(&self.broker), Arc::clone(self.session.group()));
+        let mut hint = std::pin::pin!(broker.shares.hints.await_hint(&group));
         while !*has_ended.borrow_and_update() && self.may_still_read(&seats) {
             let (is_last, mut wake_at) = (Instant::now() >= self.deadline, self.deadline);
+            self.demand.records = self.allowance(&seats);
             for (place, seat) in &mut seats {
                 if seat.as_ref().is_ok_and(|seat| seat.attachment.share.is_closed()) {
                     // A broker that is stopping closes each new one at once.
@@ -192,17 +206,43 @@ impl Acquisition {
             } else if seats.iter().any(|(_, seat)| seat.is_err()) {
                 self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
             }
+            let is_empty = self.arrivals.is_empty();
             let arrival = Box::pin(Arrival::first_of(std::mem::take(&mut self.arrivals)));
             tokio::select! {
                 biased;
                 _ = timeout_at(wake_at.min(self.deadline), self.bell.0.notified()) => {}
                 _ = has_ended.changed() => {}
                 () = arrival => {}
+                () = &mut hint, if is_empty => self.deadline = Instant::now(),
             }
+        }
+        if let records @ 1.. = self.deliveries.values().flatten().map(Delivery::records).sum() {
+            self.session.state.lock().pace.note_delivery(Instant::now(), records);
         }
         self.deliveries
             .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
         self.deliveries
+    }
+
+    /// Returns the number of records that this fetch may take. A slow member leaves the waiting ones their parts of the backlog.
+    fn allowance(&self, seats: &[(Place, Result<Seat, ErrorCode>)]) -> i64 {
+        if self.records_max <= self.quick_records {
+            return self.records_max;
+        }
+        let (mut backlog, mut fetches) = (0_u64, 1);
+        for seat in seats.iter().flat_map(|(_, seat)| seat) {
+            let share = &seat.attachment.share;
+            let Ok(offsets) = share.check_leader() else { continue };
+            share.with(|state| {
+                backlog += state.backlog(&offsets).unwrap_or(0).unsigned_abs();
+                fetches = fetches.max(state.seats);
+            });
+        }
+        match fetches {
+            1 => self.records_max,
+            _ => (backlog.div_ceil(fetches as u64) as i64)
+                .clamp(self.quick_records, self.records_max),
+        }
     }
 
     /// Returns whether the member still has the permissions with which its fetch began. If not, its next fetch gets the error.
@@ -237,9 +277,7 @@ impl Acquisition {
         let turn = share.with(|state| {
             state.window.iter_mut().for_each(|window| window.follow_log_start(offsets.start.get()));
             let from = state.take_turn(&seat.bell, is_new, is_last)?;
-            let (settings, open_from) =
-                (Arc::clone(&state.settings), state.window.as_ref()?.needs_records_from());
-            Some(Turn { from, settings, record_bytes: state.record_bytes, open_from })
+            Turn::new(state, from, self.demand.records)
         });
         let Some(turn) = turn else { return Ok(()) };
         let Some(chunk) = self.read(&share, &turn, &offsets, is_last).await? else {
@@ -251,25 +289,23 @@ impl Acquisition {
             let bytes =
                 opening::select(&self.broker, &self.account, chunk, &acquired, turn.is_scattered())
                     .await;
-            self.demand.records -=
-                acquired.iter().map(|it| it.offsets.end - it.offsets.start).sum::<i64>();
-            self.demand.has_others = true;
             let count = acquired[0].count;
-            if share.with_window(|window| window.is_last_delivery(count)) == Some(true) {
-                self.demand.records = 0;
-            }
+            let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
             self.memory.resize(self.memory.bytes() + bytes.len());
             // A fetch that may wait for more must not keep deleted files on the disk.
             let may_wait = self.memory.bytes() < self.bytes_min;
             let bytes = if may_wait { bytes::Bytes::copy_from_slice(&bytes) } else { bytes };
-            self.deliveries.insert(place, Ok(Delivery { attachment, round, acquired, bytes }));
+            let delivery = Delivery { attachment, round, acquired, bytes };
+            self.demand.records -= if is_alone { self.demand.records } else { delivery.records() };
+            self.demand.has_others = true;
+            self.deliveries.insert(place, Ok(delivery));
         }
         Ok(())
     }
 
-    /// Reads somewhat more than the member can take. Returns `None` if the fetch should wait for more records.
+    /// Reads the batches of a turn. Returns `None` if the fetch should wait for more records.
     async fn read(
         &mut self,
         share: &SharePartition,
@@ -277,13 +313,8 @@ impl Acquisition {
         offsets: &Offsets,
         is_last: bool,
     ) -> Result<Option<Chunk>, ErrorCode> {
-        let is_committed = turn.settings.isolation_level == "read_committed";
-        let isolation =
-            if is_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        let records = self.demand.records.min(turn.settings.locks_max.into()) as usize;
-        let least = if turn.is_scattered() { SCATTERED_BYTES_MIN } else { 0 };
-        let wanted =
-            turn.record_bytes.saturating_mul(records * 3 / 2).max(2 * self.bytes_min).max(least);
+        let isolation = isolation(&turn.settings);
+        let wanted = turn.bytes.max(2 * self.bytes_min);
         let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
         let (partitions, tenant) = (&self.broker.partitions, &self.account.tenant);
         let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
@@ -314,17 +345,13 @@ impl Acquisition {
             (&seat.attachment.share, turn.open_from.map(|from| (from, Arc::clone(&turn.settings))));
         let batches = opening::describe(&self.broker, &self.account, share, chunk, opened).await?;
         let time = (self.broker.platform.clock.instant(), self.broker.peers.trusted_date());
-        // librdkafka can only ask for whole batches, and one member would then hold up every key in a batch.
-        let demand = Demand {
-            is_exact: self.demand.is_exact || turn.settings.has_key_order,
-            ..self.demand.clone()
-        };
         let (acquired, next) = share.with(|state| {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;
-            let Some(window) = &mut state.window else { return (Vec::new(), None) };
+            let Some(window) = state.open_window() else { return (Vec::new(), None) };
             let (acquired, next) =
-                (window.acquire(&demand, time, turn.from, &batches), window.wanted());
+                (window.acquire(&self.demand, time, turn.from, &batches), window.wanted());
+            state.has_delivered |= !acquired.is_empty();
             if !acquired.is_empty() && state.next_round() == seat.round {
                 state.want_round();
             }

@@ -57,18 +57,20 @@ impl Api for ShareFetchRequest {
         };
         exchange.acknowledge(&request.topics, request.is_renew_ack);
         let (stored_by, lock) = (exchange.deadline(), exchange.lock_duration());
-        let subscribed = if epoch == CLOSE { Ok(()) } else { subscribe(&exchange, &request) };
+        let subscribed =
+            if epoch == CLOSE { Ok(Vec::new()) } else { subscribe(&exchange, &request) };
         if epoch == CLOSE || subscribed.is_err() {
             call.broker.shares.sessions.end(&exchange.session);
         }
-        if let Err(error) = subscribed {
-            return refusal(request, version, &error);
-        }
+        let added = match subscribed {
+            Ok(added) => added,
+            Err(error) => return refusal(request, version, &error),
+        };
         let (meter, activity) = (Meter::of(&call), call.peer.activity());
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
         let mut fetch = Box::pin(async move {
             let deliveries = acquisition.run().await;
-            let response = respond(exchange, deliveries, stored_by, activity).await;
+            let response = respond(exchange, added, deliveries, stored_by, activity).await;
             charge(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock)))
         });
         if let Some(response) = (&mut fetch).now_or_never() {
@@ -112,24 +114,27 @@ fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
     })
 }
 
-/// Changes the partitions of the session, and charges them. After an error, the session must end.
-fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<(), ApiError> {
-    if !change_partitions(exchange, request) {
+/// Changes the partitions of the session, and charges them. Returns the added ones. After an error, the session must end.
+fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Place>, ApiError> {
+    let Some(added) = change_partitions(exchange, request) else {
         return Err(ApiError::new(ErrorCode::InvalidRequest, "Too many partitions do not exist."));
-    }
+    };
     if !exchange.session.charge_partitions() {
         let why = "The client has used up its part of client.memory.max.bytes.";
         return Err(ApiError::new(ErrorCode::ShareSessionLimitReached, why));
     }
-    Ok(())
+    Ok(added)
 }
 
-/// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns `false` if too many do not exist.
-fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> bool {
-    let partitions = &mut exchange.session.state.lock().partitions;
+/// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns the new ones, or `None` if too many
+/// do not exist.
+fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option<Vec<Place>> {
+    let (partitions, mut added) = (&mut exchange.session.state.lock().partitions, Vec::new());
     for topic in &request.topics {
         for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
-            partitions.entry((TopicId(topic.topic_id), index)).or_default().is_fetched = true;
+            let place = (TopicId(topic.topic_id), index);
+            let is_fetched = &mut partitions.entry(place).or_default().is_fetched;
+            added.extend((!std::mem::replace(is_fetched, true)).then_some(place));
         }
     }
     for topic in &request.forgotten_topics_data {
@@ -146,12 +151,15 @@ fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> bool {
     let is_unknown = |(topic, index): &&Place| {
         image.topics().by_id(*topic).and_then(|it| it.partition(*index)).is_none()
     };
-    partitions.len() <= UNKNOWN_MAX || partitions.keys().filter(is_unknown).count() <= UNKNOWN_MAX
+    (partitions.len() <= UNKNOWN_MAX || partitions.keys().filter(is_unknown).count() <= UNKNOWN_MAX)
+        .then_some(added)
 }
 
-/// Waits for the rounds that store the acknowledgements and allow the deliveries.
+/// Waits for the rounds that store the acknowledgements and allow the deliveries. As in Kafka, the response lists the
+/// partitions that the request has `added`, even if they have no records.
 async fn respond(
     mut exchange: Exchange,
+    added: Vec<Place>,
     deliveries: BTreeMap<Place, Result<Delivery, ErrorCode>>,
     stored_by: Instant,
     activity: Option<Arc<Activity>>,
@@ -161,8 +169,8 @@ async fn respond(
             .with_partition_index(place.1.get())
             .with_records(Some(Bytes::new()))
     };
-    let (mut results, confirmed_by) =
-        (BTreeMap::new(), Instant::now() + exchange.broker.config().queues.write_timeout);
+    let mut results = BTreeMap::from_iter(added.into_iter().map(|place| (place, empty(&place))));
+    let confirmed_by = Instant::now() + exchange.broker.config().queues.write_timeout;
     for (place, result) in exchange.settle(stored_by).await {
         let (code, message) = code_and_message(result);
         results.insert(
@@ -222,16 +230,10 @@ fn response(
         .with_node_endpoints(endpoints.collect())
 }
 
-fn send(
-    Delivery { attachment, acquired, bytes, .. }: Delivery,
-    result: &mut PartitionData,
-    activity: Option<&Activity>,
-) {
+fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activity>) {
+    delivery.attachment.share.metrics.delivered.add(delivery.records().unsigned_abs());
+    let Delivery { attachment, acquired, bytes, .. } = delivery;
     let (share, size) = (&attachment.share, bytes.len());
-    share
-        .metrics
-        .delivered
-        .add(acquired.iter().map(|it| it.offsets.end.abs_diff(it.offsets.start)).sum());
     share.hosted.metrics.bytes_out.add(size as u64);
     share.hosted.traffic.bytes_out.add(size as u64);
     activity.inspect(|activity| activity.note_bytes(&share.hosted.id.topic, Direction::Out, size));

@@ -1,5 +1,5 @@
 //! Describes batches to a window, and selects those to send. A batch is opened only for a group with delays, expiry, backoff or key
-//! order, and never on a connection's thread.
+//! order, or if it is large and a member takes a small part of it. That never happens on a connection's thread.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
@@ -9,8 +9,11 @@ use bytes::Bytes;
 use config::GroupSettings;
 use engine::share::{Acquired, Batch, RecordFacts};
 use protocol::ErrorCode;
-use protocol::batch::{BatchBuilder, BatchOptions, Preview, Record, RecordBatch};
-use protocol::ids::Offset;
+use protocol::batch::compression::decompress;
+use protocol::batch::{
+    BatchBuilder, BatchOptions, Header, Preview, RawRecord, RecordBatch, TimestampType,
+};
+use protocol::ids::{Offset, TimestampMs};
 
 use crate::Broker;
 use crate::api::meter::Payer;
@@ -20,11 +23,16 @@ use crate::queues::partition::SharePartition;
 /// The most that reduced batches, which are not compressed, may add to the records of a partition.
 const GROWTH_BYTES_MAX: usize = 1 << 20;
 
+/// The size up to which sending a whole batch costs less than reducing it, if the next members take the rest.
+const WHOLE_BYTES_MAX: usize = 32 << 10;
+/// That size for each acquired record.
+const WHOLE_BYTES_PER_RECORD_MAX: usize = 4 << 10;
+
 /// The most new records that a window is shown at once. It keeps an entry for each, and a batch can have millions.
 const RECORDS_MAX: usize = 20_000;
 
 /// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.
-const HEADERS_MAX: usize = 100_000;
+const HEADERS_MAX: i32 = 100_000;
 
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
@@ -112,14 +120,14 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
     RecordFacts { offset: record.offset.get(), timestamp: record.timestamp.get(), wanted_at, key }
 }
 
-/// Returns the batches that have acquired records. If `may_rebuild`, a batch of which less than a quarter is acquired is reduced to those
-/// records. Otherwise, a batch with a thousand records of one key would be sent a thousand times.
+/// Returns the batches that have acquired records. If less than a quarter of a batch is acquired, it is reduced to those records.
+/// Otherwise, a batch with a thousand jobs would be sent a thousand times. A small batch is reduced only if `is_scattered`.
 pub(super) async fn select(
     broker: &Broker,
     account: &Payer,
     chunk: Chunk,
     acquired: &[Acquired],
-    may_rebuild: bool,
+    is_scattered: bool,
 ) -> Bytes {
     let (mut selected, mut position) = (Vec::new(), 0);
     for batch in chunk.batches {
@@ -132,7 +140,9 @@ pub(super) async fn select(
             .map(|it| it.offsets.start.max(start)..it.offsets.end.min(end));
         let ranges: Vec<_> = within.collect();
         let count: i64 = ranges.iter().map(|range| range.end - range.start).sum();
-        let is_sparse = may_rebuild && 4 * count < batch.header().record_count.into();
+        let whole_max = WHOLE_BYTES_MAX.min(count as usize * WHOLE_BYTES_PER_RECORD_MAX);
+        let may_reduce = is_scattered || bytes.len() > whole_max;
+        let is_sparse = may_reduce && 4 * count < batch.header().record_count.into();
         position = bytes.end;
         selected.extend((count > 0).then(|| (batch, bytes, is_sparse.then_some(ranges))));
     }
@@ -165,38 +175,47 @@ pub(super) async fn select(
     account.run(&broker.records.decompressions, rebuild).await
 }
 
-/// Returns a batch with only these records, as compaction would.
+/// Returns a batch with only these records, as compaction would. It passes the earlier ones without copying anything.
 fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
-    let (header, end) = (batch.header(), ranges.last()?.end);
+    let (header, wanted) = (batch.header(), ranges.first()?.start..ranges.last()?.end);
     let (timestamp_type, leader_epoch) = (header.timestamp_type(), header.partition_leader_epoch);
     let mut reduced =
         BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
-    for record in batch.records_within(len_max).ok()?.with_headers_max(HEADERS_MAX + 1) {
-        let Record { offset, timestamp, key, value, headers } = record.ok()?;
-        if headers.len() > HEADERS_MAX {
-            return None;
-        }
-        if offset.get() >= end {
+    let data = decompress(header.compression(), &batch.stored_records(), len_max).ok()?;
+    let mut rest = &data[..];
+    while !rest.is_empty() {
+        let record = RawRecord::take(&mut rest).ok()?;
+        let offset = header.base_offset.get() + i64::from(record.offset_delta);
+        if offset >= wanted.end {
             break;
-        } else if ranges[ranges.partition_point(|range| range.end <= offset.get())]
-            .contains(&offset.get())
+        } else if offset >= wanted.start
+            && ranges[ranges.partition_point(|range| range.end <= offset)].contains(&offset)
         {
-            reduced.append_at(
-                (offset.get() - header.base_offset.get()) as i32,
-                timestamp,
-                key.as_deref(),
-                value.as_deref(),
-                &headers,
-            );
+            let timestamp = match timestamp_type {
+                TimestampType::LogAppendTime => header.max_timestamp,
+                _ => TimestampMs(header.base_timestamp.get().checked_add(record.timestamp_delta)?),
+            };
+            let headers = headers_of(&record, &data)?;
+            reduced.append_at(record.offset_delta, timestamp, record.key, record.value, &headers);
         }
     }
     reduced.build(header.base_offset).ok()
 }
 
+/// Returns the headers of a record that lies in `data`, unless there are too many.
+fn headers_of(record: &RawRecord<'_>, data: &Bytes) -> Option<Vec<Header>> {
+    if record.header_count > HEADERS_MAX {
+        return None;
+    }
+    let shared = |(key, value): (&[u8], Option<&[u8]>)| Header {
+        key: data.slice_ref(key),
+        value: value.map(|value| data.slice_ref(value)),
+    };
+    record.headers().map(|header| header.ok().map(shared)).collect()
+}
+
 #[cfg(test)]
 mod tests {
-    use protocol::ids::TimestampMs;
-
     use super::*;
 
     #[test]

@@ -20,6 +20,11 @@ pub(super) struct Delivery {
 }
 
 impl Delivery {
+    /// Returns the number of its records.
+    pub(super) fn records(&self) -> i64 {
+        self.acquired.iter().map(|it| it.offsets.end - it.offsets.start).sum()
+    }
+
     /// Takes the records back, because they will not be sent.
     pub(super) fn revoke(self) {
         let Attachment { share, holder, .. } = &*self.attachment;
@@ -37,10 +42,18 @@ pub(super) struct Seat {
     pub(super) round: u64,
     pub(super) is_queued: bool,
     /// The registration with the log, while it waits for new records.
-    pub(super) parked: Option<WaiterId>,
+    parked: Option<WaiterId>,
 }
 
 impl Seat {
+    pub(super) fn new(attachment: Arc<Attachment>, bell: Arc<Bell>) -> Self {
+        let round = attachment.share.with(|state| {
+            state.seats += 1;
+            state.next_round()
+        });
+        Self { attachment, bell, round, is_queued: false, parked: None }
+    }
+
     /// Lets the log ring the bell once it has advanced beyond `seen`, or stops that.
     pub(super) fn park(&mut self, seen: Option<&Offsets>) {
         if (self.parked.is_some() || seen.is_some())
@@ -57,8 +70,11 @@ impl Seat {
 impl Drop for Seat {
     fn drop(&mut self) {
         self.park(None);
-        if self.is_queued {
-            self.attachment.share.with(|state| state.leave(&self.bell));
-        }
+        self.attachment.share.with(|state| {
+            state.seats -= 1;
+            if self.is_queued {
+                state.leave(&self.bell);
+            }
+        });
     }
 }

@@ -1,0 +1,120 @@
+//! The dead letters of a share group: their number on the group's page, and the form that replays them.
+
+use std::time::Duration;
+
+use axum::extract::Path;
+use axum::response::Redirect;
+use client::Error;
+use client::replay::{Backlog, Partitioning, Replay, Report, position_group};
+use client::untrusted::command_line;
+use client::wording::counted;
+use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::TopicName;
+use tokio::time::{Instant, timeout};
+
+use super::context::PageContext;
+use super::form::{Done, Form};
+use super::layout::in_path;
+use super::numbers;
+use crate::query::{ClusterQuery, sentence};
+use crate::search::Turns;
+
+/// The time for which a replay waits for its turn, and the time after which it reads no more letters. Both leave a part of the form's
+/// time for the last transaction.
+const TURN_WAIT: Duration = Duration::from_secs(2);
+const READING_TIME: Duration = Duration::from_secs(5);
+/// The size of the largest batch that the console replays from.
+const BATCH_BYTES_MAX: usize = 4 << 20;
+/// The charge for a replay: a batch of letters and one of originals, each packed and unpacked, and the jobs, as records and in batches.
+const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
+/// The number of failures that a message names.
+const FAILURES_MAX: usize = 10;
+
+/// The turns of the replays on this broker.
+static TURNS: Turns = Turns::new(2, 1);
+
+/// Renders the number of letters that wait, and the form.
+pub(super) async fn section(
+    context: &PageContext,
+    inquiry: &ClusterQuery,
+    group: &str,
+    topic: &TopicName,
+) -> Markup {
+    let backlog = inquiry.call(Backlog::of_group(&inquiry.admin, group, topic)).await;
+    let position = position_group(group);
+    let needs = (Operation::Write, ResourceType::TransactionalId, position.as_str());
+    let controls = html! {
+        p.whole {
+            "The jobs go back to their topics, where every group sees them again. Letters of other groups are skipped. "
+            "For many letters or large ones, use " code { (command_line("sapwood queue replay", group, "")) } "."
+        }
+        label { span { "Type " code { (group) } " to confirm" } input name="group" required autocomplete="off"; }
+        button.primary { "Replay dead letters" }
+    };
+    let form = context.form(&format!("/groups/{}/replay", in_path(group)), Some(needs), &controls);
+    html! {
+        h2 { "Dead letters" }
+        @match backlog.map(|backlog| backlog.offsets()) {
+            Ok(count) => {
+                p { "Not replayed yet: " strong { (numbers::whole(count)) } " in " a href={ "/topics/" (topic) "/records" } { (topic) } }
+                @if count > 0 { (context.disclosure("Replay dead letters", "group", &form)) }
+            }
+            Err(error) => p.quiet { "Their number is unknown. " (sentence(&error)) },
+        }
+    }
+}
+
+pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
+    let back = format!("/groups/{}", in_path(&name));
+    let change = async {
+        if form.fields.text("group") != name {
+            return Err(Error::Invalid(format!(
+                "nothing was replayed: type \"{name}\" to confirm"
+            )));
+        }
+        let plan = plan(&name);
+        let busy = || Error::Invalid("the console is busy: try again later".into());
+        let _turn = timeout(TURN_WAIT, TURNS.take(form.allowance())).await.map_err(|_| busy())?;
+        let _charge = form.allowance().try_charge(REPLAY_BYTES).ok_or_else(busy)?;
+        let mut report = Report::default();
+        let result = plan.run(&form.admin, &mut report).await;
+        match result {
+            Ok(()) if report.failures.is_empty() => {
+                Ok(Done { message: summary(&report) + ".", next: back.clone() })
+            }
+            Ok(()) => Err(Error::Invalid(summary(&report))),
+            Err(error) if report.remaining.is_none() => Err(error),
+            Err(error) => Err(Error::Invalid(format!("{} {}", sentence(&error), summary(&report)))),
+        }
+    };
+    form.finish(&back, change).await
+}
+
+fn plan(group: &str) -> Replay {
+    Replay {
+        group: group.to_owned(),
+        partitioning: Partitioning::Auto,
+        from_start: false,
+        is_dry_run: false,
+        replayed_max: usize::MAX,
+        failures_max: FAILURES_MAX,
+        batch_bytes_max: BATCH_BYTES_MAX,
+        deadline: Some(Instant::now() + READING_TIME),
+    }
+}
+
+/// Returns sentences about a replay, without the last full stop.
+fn summary(report: &Report) -> String {
+    let mut sentences = vec![format!("Replayed {}", counted(report.total(), "dead letter"))];
+    if report.skipped > 0 {
+        let records = counted(report.skipped, "record");
+        sentences.push(format!("Skipped {records} of other groups or topics"));
+    }
+    sentences.extend(report.failures.iter().map(|it| {
+        format!("Offset {} of {} cannot be replayed: {}", it.offset, it.partition, it.why)
+    }));
+    let remaining = report.remaining.filter(|count| *count > 0);
+    sentences.extend(remaining.map(|count| format!("Still to replay: {}", numbers::whole(count))));
+    sentences.join(". ")
+}

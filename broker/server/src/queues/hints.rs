@@ -1,0 +1,237 @@
+//! Backlog hints: keep the members of a share group from waiting at one broker while another has records for them.
+//!
+//! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a share-partition's [`Lookout`] notes its group
+//! while records could be delivered and no fetch comes for them. One task [sends](send) the noted groups to the other brokers, again and
+//! again, because a job may outlast a hint. There, the group's fetches [stop waiting](Hints::await_hint).
+//!
+//! A hint that is lost or wrong costs only time or empty fetches.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::task::Waker;
+use std::time::Duration;
+
+use aws_lc_rs::digest::{SHA256, digest};
+use engine::partition::{Offsets, Reader, WaiterId};
+use parking_lot::Mutex;
+use protocol::Isolation;
+use protocol::extension::HintBacklogs;
+use protocol::ids::NodeId;
+use tokio::sync::{Notify, oneshot};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::partition::{Bell, SharePartition};
+use crate::Broker;
+
+/// The least time between two requests to a broker.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// The time for which a hint holds. It outlasts one missing request.
+const VALIDITY: Duration = Duration::from_millis(600);
+/// The time that a fetch waits despite a hint, so that a member which cannot take the records does not spin.
+const HINTED_WAIT: Duration = Duration::from_millis(10);
+/// The longest time for which a backlog is hinted after a delivery, if the group's locks last longer.
+const PATIENCE_MAX: Duration = Duration::from_secs(60);
+/// The number of groups in a request, and of those for which a broker keeps a hint. Each needs a session at the sender.
+const GROUPS_MAX: usize = 50_000;
+
+/// The groups with a backlog, here and on other brokers.
+#[derive(Debug, Default)]
+pub(crate) struct Hints {
+    /// The number of share-partitions with a backlog, for each group that has any here.
+    noted: Mutex<BTreeMap<GroupHash, usize>>,
+    has_notes: Notify,
+    received: Mutex<Received>,
+}
+
+/// The hints of other brokers, and the fetches that wait for one.
+#[derive(Debug, Default)]
+struct Received {
+    valid_until: BTreeMap<GroupHash, Instant>,
+    /// Dropping a sender wakes its fetch.
+    fetches: BTreeMap<(GroupHash, u64), oneshot::Sender<()>>,
+    next_number: u64,
+}
+
+/// Names a group in every release. The hash is cryptographic, so that a tenant cannot choose a name that disturbs another's group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct GroupHash(i64);
+
+impl GroupHash {
+    fn of(group: &str) -> Self {
+        let hash = digest(&SHA256, group.as_bytes());
+        Self(i64::from_be_bytes(*hash.as_ref().first_chunk().expect("it has 32 bytes")))
+    }
+}
+
+impl Hints {
+    /// Stores the hints of another broker, and wakes the fetches of their groups.
+    pub(crate) fn receive(&self, request: &HintBacklogs) {
+        let (mut received, now) = (self.received.lock(), Instant::now());
+        received.valid_until.retain(|_, until| *until > now);
+        for group in request.groups.iter().copied().map(GroupHash) {
+            if received.valid_until.len() < GROUPS_MAX || received.valid_until.contains_key(&group)
+            {
+                received.valid_until.insert(group, now + VALIDITY);
+            }
+            received.fetches.extract_if((group, 0)..=(group, u64::MAX), |_, _| true).for_each(drop);
+        }
+    }
+
+    /// Returns when an empty fetch of this group should end, because another broker has records for it.
+    pub(crate) async fn await_hint(&self, group: &str) {
+        let (group, (sender, hint)) = (GroupHash::of(group), oneshot::channel());
+        match self.listen(group, sender) {
+            Some(_listener) => drop(hint.await),
+            None => sleep(HINTED_WAIT).await,
+        }
+    }
+
+    /// Registers a fetch, unless its group has a hint already.
+    fn listen(&self, group: GroupHash, sender: oneshot::Sender<()>) -> Option<Listener<'_>> {
+        let mut received = self.received.lock();
+        if received.valid_until.get(&group).is_some_and(|until| *until > Instant::now()) {
+            return None;
+        }
+        received.next_number += 1;
+        let key = (group, received.next_number);
+        received.fetches.insert(key, sender);
+        Some(Listener(self, key))
+    }
+
+    fn note(&self, group: &str) -> Note<'_> {
+        let group = GroupHash::of(group);
+        *self.noted.lock().entry(group).or_default() += 1;
+        self.has_notes.notify_one();
+        Note(self, group)
+    }
+}
+
+/// The registration of a fetch, until it is dropped.
+struct Listener<'a>(&'a Hints, (GroupHash, u64));
+
+impl Drop for Listener<'_> {
+    fn drop(&mut self) {
+        self.0.received.lock().fetches.remove(&self.1);
+    }
+}
+
+/// Keeps a group in the hints that this broker sends, until it is dropped.
+struct Note<'a>(&'a Hints, GroupHash);
+
+impl Drop for Note<'_> {
+    fn drop(&mut self) {
+        let mut noted = self.0.noted.lock();
+        match noted.get_mut(&self.1) {
+            Some(count @ 2..) => *count -= 1,
+            _ => drop(noted.remove(&self.1)),
+        }
+    }
+}
+
+/// Sends the noted groups to each other live broker that has responded to the last request. Runs until it is aborted.
+pub(super) async fn send(broker: Arc<Broker>) {
+    let hints = &broker.shares.hints;
+    let (mut calls, mut pending) = (JoinSet::new(), BTreeMap::<NodeId, AbortHandle>::new());
+    loop {
+        let groups = Vec::from_iter(hints.noted.lock().keys().take(GROUPS_MAX).map(|it| it.0));
+        if groups.is_empty() {
+            hints.has_notes.notified().await;
+            continue;
+        }
+        while calls.try_join_next().is_some() {}
+        pending.retain(|_, call| !call.is_finished());
+        let request = Arc::new(HintBacklogs { groups });
+        for peer in others(&broker) {
+            let (peers, request) = (Arc::clone(&broker.peers), Arc::clone(&request));
+            let call = async move { drop(peers.call_for_task("hints", peer, &*request, 0).await) };
+            pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::noted(call)));
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+fn others(broker: &Broker) -> Vec<NodeId> {
+    broker.image().brokers().active().map(|it| it.id).filter(|id| *id != broker.node_id).collect()
+}
+
+/// Watches one share-partition for a backlog, on behalf of its driver.
+pub(super) struct Lookout<'a> {
+    broker: &'a Broker,
+    share: &'a SharePartition,
+    bell: Arc<Bell>,
+    /// The registration with the log, while only new records can begin a backlog.
+    parked: Option<WaiterId>,
+    /// The time from which the current backlog is no longer hinted, because no member seems to come for it.
+    gives_up_at: Option<Instant>,
+    note: Option<Note<'a>>,
+}
+
+impl<'a> Lookout<'a> {
+    pub(super) fn new(broker: &'a Broker, share: &'a SharePartition) -> Self {
+        Self { broker, share, bell: Arc::default(), parked: None, gives_up_at: None, note: None }
+    }
+
+    /// Notes the group if it has a backlog, and withdraws the note otherwise.
+    pub(super) fn look(&mut self) {
+        let offsets = self.offsets();
+        let backlog = offsets.and_then(|offsets| self.share.with(|state| state.backlog(&offsets)));
+        if backlog.is_some_and(|records| records > 0) {
+            self.follow_backlog();
+        } else {
+            (self.gives_up_at, self.note) = (None, None);
+        }
+        self.park(offsets.filter(|_| backlog == Some(0)));
+    }
+
+    /// Waits for a reason to look again, other than those that wake the driver anyway.
+    pub(super) async fn wait(&self) {
+        let rung = self.bell.0.notified();
+        match self.gives_up_at.filter(|_| self.note.is_some()) {
+            Some(at) => drop(timeout_at(at, rung).await),
+            None => rung.await,
+        }
+    }
+
+    /// Returns the offsets of the log, if this broker leads it and is not alone.
+    fn offsets(&self) -> Option<Offsets> {
+        self.broker.image().brokers().active().nth(1)?;
+        let partition = self.share.hosted.lock_briefly().ok()?;
+        partition.leader().is_ok().then(|| partition.offsets())
+    }
+
+    /// Begins a note once no fetch waits. Later fetches do not interrupt it, or the sender could miss a backlog that is being worked off.
+    fn follow_backlog(&mut self) {
+        let now = Instant::now();
+        let is_hinted = self.share.with(|state| {
+            if std::mem::take(&mut state.has_delivered) {
+                self.gives_up_at = None;
+            }
+            if self.note.is_none() && state.is_awaited() {
+                state.lookout = Some(Arc::clone(&self.bell));
+                return false;
+            }
+            now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(PATIENCE_MAX))
+        });
+        let (known, hints) = (self.note.take(), &self.broker.shares.hints);
+        self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));
+    }
+
+    /// Lets the log ring the bell once it has advanced beyond `seen`, or stops that.
+    fn park(&mut self, seen: Option<Offsets>) {
+        if (self.parked.is_some() || seen.is_some())
+            && let Ok(mut partition) = self.share.hosted.lock_briefly()
+        {
+            self.parked.take().into_iter().for_each(|id| partition.leave(id));
+            let reader = Reader::Consumer(Isolation::ReadUncommitted);
+            let waker = Waker::from(Arc::clone(&self.bell));
+            self.parked = seen.and_then(|seen| partition.park_reader(reader, &seen, waker));
+        }
+    }
+}
+
+impl Drop for Lookout<'_> {
+    fn drop(&mut self) {
+        self.park(None);
+    }
+}

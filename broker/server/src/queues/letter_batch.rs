@@ -1,0 +1,171 @@
+//! A batch of dead letters: their headers, and the compression that makes a large one fit.
+
+use bytes::Bytes;
+use config::{GroupSettings, TopicConfig};
+use engine::share::Cause;
+use protocol::batch::{BatchBuilder, BatchOptions, Compression, HEADER_LEN, Header, Record};
+use protocol::ids::{Offset, TimestampMs};
+
+use super::originals::{Content, Missing};
+use super::partition::SharePartition;
+use crate::logs::topic::stored_compression;
+
+/// The size limit of a batch. A single letter may be larger.
+const BYTES_MAX: usize = 1 << 20;
+/// An upper bound on the size of a batch with one record, apart from its key, value and headers.
+const OVERHEAD: usize = 128;
+
+/// A record to write: its offset, the number of its deliveries, and the reason.
+pub(super) type Letter = (i64, i16, Cause);
+
+/// The first of some letters, ready to be sent.
+#[derive(Debug)]
+pub(super) struct LetterBatch {
+    pub(super) bytes: Bytes,
+    pub(super) count: usize,
+    /// The offsets of the letters that should have content, but have none.
+    pub(super) missing: Vec<(i64, Missing)>,
+}
+
+/// All the settings that decide whether a letter fits into its topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Terms {
+    batch: Limit,
+    decompressed: Limit,
+    /// The codec and the level that the topic insists on.
+    compression: Option<(Compression, Option<i32>)>,
+    pub(super) copies: bool,
+    /// True if a letter that is too large goes without its content.
+    pub(super) drops: bool,
+}
+
+/// A setting of the dead letter topic, and its value in bytes.
+pub(super) type Limit = (&'static str, usize);
+
+/// The size of a letter, and the limit that it exceeds.
+pub(super) type Excess = (usize, Limit);
+
+/// The reason why no batch was built.
+#[derive(Debug)]
+pub(super) enum Unbuilt {
+    /// The first letter does not fit.
+    TooLarge(Excess),
+    /// There was no letter, or the codec has failed.
+    Failed,
+}
+
+impl Terms {
+    pub(super) fn new(group: &GroupSettings, topic: &TopicConfig) -> Self {
+        Self {
+            batch: match topic.max_message_bytes <= topic.segment_bytes {
+                true => ("max.message.bytes", topic.max_message_bytes),
+                false => ("segment.bytes", topic.segment_bytes),
+            },
+            decompressed: ("max.decompressed.message.bytes", topic.max_decompressed_message_bytes),
+            compression: stored_compression(topic),
+            copies: group.copies_dead_letters,
+            drops: group.dead_letter_on_failure == "drop",
+        }
+    }
+
+    /// Returns the size up to which letters share a batch. The margin is for a codec that enlarges them.
+    pub(super) fn shared_bytes_max(&self) -> usize {
+        self.batch.1.min(self.decompressed.1).min(BYTES_MAX) / 4 * 3
+    }
+
+    /// Compresses a batch if the topic demands it, or if it does not fit otherwise.
+    fn pack(&self, mut batch: BatchBuilder) -> Result<Bytes, Unbuilt> {
+        let check = |size: usize, limit: Limit| match size <= limit.1 {
+            true => Ok(()),
+            false => Err(Unbuilt::TooLarge((size, limit))),
+        };
+        let size = batch.size_in_bytes();
+        let needed = if size <= self.batch.1 { Compression::None } else { Compression::Zstd };
+        let (compression, compression_level) = self.compression.unwrap_or((needed, None));
+        if compression != Compression::None {
+            check(size - HEADER_LEN, self.decompressed)?;
+        }
+        batch.set_options(BatchOptions { compression, compression_level, ..Default::default() });
+        let bytes = batch.build(Offset::ZERO).map_err(|_| Unbuilt::Failed)?.into_bytes();
+        check(bytes.len(), self.batch)?;
+        // A compressed batch would keep the buffer of its uncompressed records alive.
+        Ok(if compression == Compression::None { bytes } else { Bytes::copy_from_slice(&bytes) })
+    }
+}
+
+impl LetterBatch {
+    /// Builds a batch with as many letters as fit. A letter has no [`Content`] if its group copies none.
+    pub(super) fn build(
+        share: &SharePartition,
+        letters: impl Iterator<Item = (Letter, Option<Content>)>,
+        terms: &Terms,
+        now: TimestampMs,
+    ) -> Result<Self, Unbuilt> {
+        let mut letters = letters.peekable();
+        let first = letters.peek().ok_or(Unbuilt::Failed)?;
+        let may_drop = terms.drops && matches!(first.1, Some(Ok(_)));
+        let emptied = (first.0, Some(Err(Missing::TooLarge)));
+        match Self::build_whole(share, letters, terms, now) {
+            Err(Unbuilt::TooLarge(_)) if may_drop => {
+                Self::build_whole(share, [emptied].into_iter(), terms, now)
+            }
+            built => built,
+        }
+    }
+
+    fn build_whole(
+        share: &SharePartition,
+        letters: impl Iterator<Item = (Letter, Option<Content>)>,
+        terms: &Terms,
+        now: TimestampMs,
+    ) -> Result<Self, Unbuilt> {
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        let (mut count, mut missing) = (0, Vec::new());
+        for (letter, content) in letters {
+            let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
+            let parts = |it: Record| (it.key, it.value, it.headers);
+            let (key, value, mut all) = content.and_then(Result::ok).map(parts).unwrap_or_default();
+            all.extend(headers(share, letter, why));
+            let size = OVERHEAD + len(&key) + len(&value) + size_of(&all);
+            if count > 0 && batch.size_in_bytes() + size > terms.shared_bytes_max() {
+                break;
+            }
+            batch.append(now, key.as_deref(), value.as_deref(), &all);
+            missing.extend(why.map(|why| (letter.0, why)));
+            count += 1;
+        }
+        Ok(Self { bytes: terms.pack(batch)?, count, missing })
+    }
+}
+
+fn len(bytes: &Option<Bytes>) -> usize {
+    bytes.as_ref().map_or(0, Bytes::len)
+}
+
+fn size_of(headers: &[Header]) -> usize {
+    headers.iter().map(|it| 10 + it.key.len() + len(&it.value)).sum()
+}
+
+/// Returns Kafka's headers of a dead letter, and the reason why its content is missing.
+fn headers(
+    share: &SharePartition,
+    (offset, count, cause): Letter,
+    missing: Option<Missing>,
+) -> impl Iterator<Item = Header> {
+    let message = match cause {
+        Cause::Rejected => "Offset rejected by client.",
+        Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
+        Cause::Expired => "Offset expired before it was processed.",
+    };
+    let kafkas = [
+        ("topic", share.hosted.id.topic.to_string()),
+        ("partition", share.key.partition.to_string()),
+        ("offset", offset.to_string()),
+        ("group", share.key.group.to_string()),
+        ("delivery.count", count.to_string()),
+        ("message", message.to_owned()),
+    ];
+    let own = missing.map(|why| ("content.missing", why.reason().to_owned()));
+    let header = |(name, value)| Header::new(format!("__dlq.errors.{name}"), Some(value));
+    kafkas.into_iter().chain(own).map(header)
+}

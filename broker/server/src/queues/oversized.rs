@@ -1,0 +1,82 @@
+//! The dead letters that are too large for their topic. They wait while the others pass, and are not built again until a setting changes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use tracing::warn;
+
+use super::letter_batch::{Excess, Terms};
+use super::partition::SharePartition;
+use crate::Broker;
+
+/// The interval at which waiting letters count as a failed attempt, and look for changes that the metadata does not announce.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The oversized letters of a share-partition. They count as held, which limits their number.
+#[derive(Debug, Default)]
+pub(super) struct Oversized {
+    by_offset: BTreeMap<i64, Excess>,
+    /// The terms under which they do not fit.
+    terms: Option<Terms>,
+    /// The time of the next review, while there are any.
+    pub(super) review_at: Option<Instant>,
+}
+
+impl Oversized {
+    pub(super) fn contains(&self, offset: i64) -> bool {
+        self.by_offset.contains_key(&offset)
+    }
+
+    /// Sets a letter aside.
+    pub(super) fn add(&mut self, share: &SharePartition, offset: i64, why: (Excess, Terms)) {
+        let (excess @ (bytes, (setting, limit)), terms) = why;
+        warn!(group = %share.key.group, partition = %share.hosted.id, offset, bytes, setting, limit, "a dead letter is too large for its topic, and waits");
+        share.metrics.dead_letter_failures.increment();
+        self.follow(Some(terms));
+        self.by_offset.insert(offset, excess);
+        self.review_at.get_or_insert_with(|| Instant::now() + REVIEW_INTERVAL);
+        self.explain(share);
+    }
+
+    /// Releases the letters that may fit now: all of them after a change of the terms, and those whose records were deleted.
+    pub(super) fn review(&mut self, broker: &Broker, share: &SharePartition) {
+        let Some(review_at) = self.review_at else { return };
+        let image = broker.image();
+        let group = broker.resolve_group(&image, &share.key.group);
+        let name = group.dead_letters(&broker.config()).ok().flatten();
+        let topic = name.map(|name| broker.partitions.resolve_topic(&image, &name));
+        self.follow(topic.map(|topic| Terms::new(&group, &topic)));
+        if let Ok(offsets) = share.check_leader() {
+            self.by_offset = self.by_offset.split_off(&offsets.start.get());
+        }
+        if self.by_offset.is_empty() {
+            self.review_at = None;
+        } else if review_at <= Instant::now() {
+            share.metrics.dead_letter_failures.increment();
+            self.review_at = Some(Instant::now() + REVIEW_INTERVAL);
+        }
+        self.explain(share);
+    }
+
+    fn follow(&mut self, terms: Option<Terms>) {
+        if std::mem::replace(&mut self.terms, terms) != terms {
+            self.by_offset.clear();
+        }
+    }
+
+    /// Names the largest letter, so that one change of the limit is enough.
+    fn explain(&self, share: &SharePartition) {
+        let largest = self.by_offset.iter().max_by_key(|(_, (bytes, _))| *bytes);
+        let sentence = largest.map(|(offset, (bytes, (setting, limit)))| {
+            let others = match self.by_offset.len() {
+                1 => String::new(),
+                count => format!(" It is the largest of {count} such letters."),
+            };
+            format!(
+                "The dead letter of offset {offset} has {bytes} bytes, but its topic has {setting}={limit}.{others} Raise that limit, or set errors.deadletterqueue.on.failure=drop to write the letter without its content."
+            )
+        });
+        share.with(|state| state.oversized_letters = sentence);
+    }
+}

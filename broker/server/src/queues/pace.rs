@@ -1,0 +1,33 @@
+//! The pace of a member: the time that it took for its last records.
+//!
+//! Members that wait together split a short backlog. Quick ones need not: tiny parts would cost more requests than they save time.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// The time for which records may wait with a busy member, while another one is idle.
+const PATIENCE: Duration = Duration::from_millis(50);
+
+/// The pace of one member. An unknown member counts as slow.
+#[derive(Debug, Default)]
+pub(crate) struct Pace {
+    /// The time and the size of the last delivery, until the member fetches again.
+    delivered: Option<(Instant, i64)>,
+    quick_records: i64,
+}
+
+impl Pace {
+    /// Notes that the member gets records.
+    pub(crate) fn note_delivery(&mut self, now: Instant, records: i64) {
+        self.delivered = Some((now, records));
+    }
+
+    /// Notes a fetch. Returns the number of records that the member should finish within [`PATIENCE`], and at least 1.
+    pub(crate) fn note_fetch(&mut self, now: Instant) -> i64 {
+        if let Some((at, records)) = self.delivered.take() {
+            self.quick_records = (records as f64 * PATIENCE.div_duration_f64(now - at)) as i64;
+        }
+        self.quick_records.max(1)
+    }
+}

@@ -1,0 +1,138 @@
+//! `sapwood queue replay`: writes the dead letters of a share group back to their topics.
+
+use std::io::Write;
+
+use clap::{Args, ValueEnum};
+use client::error::Kind;
+use client::replay::{self, Partitioning, Report};
+use protocol::ErrorCode;
+
+use crate::brokers::BrokerArgs;
+use crate::complete;
+use crate::failure::Failure;
+use crate::output::{Column, Listing, OutputArgs, Page, counted};
+use crate::terminal::note;
+
+/// The number of failures at which a replay ends.
+const FAILURES_MAX: usize = 10_000;
+/// The size of the largest batch that a replay reads.
+const BATCH_BYTES_MAX: usize = 128 << 20;
+
+const TOPICS: &[Column] = &[Column::text("topic"), Column::number("replayed")];
+const FAILURES: &[Column] = &[
+    Column::text("topic"),
+    Column::number("partition"),
+    Column::number("offset"),
+    Column::prose("reason"),
+];
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Replay {
+    /// Id of the share group
+    #[arg(add = complete::groups())]
+    group: String,
+    /// Stop after this many letters have been replayed
+    #[arg(short = 'n', long, value_name = "N")]
+    limit: Option<usize>,
+    /// Forget the position, and start at the first letter, even if it was replayed before
+    #[arg(long)]
+    from_start: bool,
+    /// Partition of a job with a key; a job without one returns to its partition
+    #[arg(long, value_enum, default_value_t)]
+    partitioner: Partitioner,
+    /// Only show what would happen
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+#[derive(Clone, Copy, Debug, Default, ValueEnum)]
+enum Partitioner {
+    /// The recorded partition if murmur2 or crc32 maps the key to it, and otherwise murmur2
+    #[default]
+    Auto,
+    /// The partition that the job was in
+    Recorded,
+    /// As Java's client and `topic produce` do
+    Murmur2,
+    /// As librdkafka does
+    Crc32,
+}
+
+impl Replay {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let mut report = Report::default();
+        let result = self.plan().run(&self.brokers.admin()?, &mut report).await;
+        if report.remaining.is_some() {
+            self.output.print_page(out, &self.page(&report))?;
+            out.flush()?;
+        }
+        result.map_err(|error| self.failure(error))?;
+        if self.dry_run {
+            note("nothing was changed");
+        }
+        match report.failures.len() {
+            0 => Ok(()),
+            count => {
+                Err(Failure::failed(format!("cannot replay {}", counted(count, "dead letter")))
+                    .advise(
+                        "note their offsets: they stay in their topic, but a replay passes them",
+                    ))
+            }
+        }
+    }
+
+    fn plan(&self) -> replay::Replay {
+        replay::Replay {
+            group: self.group.clone(),
+            partitioning: match self.partitioner {
+                Partitioner::Auto => Partitioning::Auto,
+                Partitioner::Recorded => Partitioning::Recorded,
+                Partitioner::Murmur2 => Partitioning::Murmur2,
+                Partitioner::Crc32 => Partitioning::Crc32,
+            },
+            from_start: self.from_start,
+            is_dry_run: self.dry_run,
+            replayed_max: self.limit.unwrap_or(usize::MAX),
+            failures_max: FAILURES_MAX,
+            batch_bytes_max: BATCH_BYTES_MAX,
+            deadline: None,
+        }
+    }
+
+    fn page(&self, report: &Report) -> Page {
+        let mut topics = Listing::new(TOPICS);
+        for (topic, count) in &report.replayed {
+            topics.row([topic.into(), (*count).into()]);
+        }
+        let mut failures = Listing::new(FAILURES).whole();
+        for it in &report.failures {
+            let (topic, index) = (&it.partition.topic, it.partition.partition);
+            failures.row([topic.into(), index.into(), it.offset.into(), it.why.as_str().into()]);
+        }
+        Page::new("group", self.group.as_str())
+            .fact("replayed", report.total())
+            .fact("skipped", report.skipped)
+            .fact("failed", report.failures.len())
+            .fact("remaining", report.remaining)
+            .part("topics", topics)
+            .part("failures", failures)
+    }
+
+    fn failure(&self, error: client::Error) -> Failure {
+        match error.code() {
+            Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
+                Failure::failed(format!("the replay of group \"{}\" was stopped", self.group))
+                    .because("another replay has taken over, or a transaction has timed out")
+                    .advise("repeat the command when no other replay runs")
+            }
+            // The cause is in the cluster, not in the command line.
+            _ if error.kind() == Kind::Invalid => Failure::failed(error.to_string()),
+            _ => error.into(),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! The backlog of a replay: the offsets of the dead letter topic that it has yet to read.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use protocol::ids::{Offset, TopicName, TopicPartition};
+
+use super::position;
+use crate::admin::{Admin, Resource};
+use crate::boxed;
+use crate::error::Error;
+use crate::offsets::{Committed, CommittedOffset, Isolation, OffsetAt};
+
+/// The setting of a share group that names its dead letter topic.
+pub const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
+
+/// The unread offsets in each partition of a dead letter topic.
+#[derive(Clone, Debug)]
+pub struct Backlog(BTreeMap<TopicPartition, Range<Offset>>);
+
+/// Returns the dead letter topic of a share group.
+#[boxed]
+pub(super) async fn dead_letter_topic(admin: &Admin, group: &str) -> Result<TopicName, Error> {
+    let settings = admin.describe_configs_with_synonyms(&Resource::Group(group.into())).await?;
+    let name = settings.into_iter().find(|it| it.name == TOPIC_KEY).and_then(|it| it.value);
+    let none = || format!("group \"{group}\" has no dead letter topic: {TOPIC_KEY} is not set");
+    name.and_then(|name| TopicName::new(&name).ok()).ok_or_else(|| Error::Invalid(none()))
+}
+
+impl Backlog {
+    /// Returns the offsets that the next replay of a group would read.
+    #[boxed]
+    pub async fn of_group(admin: &Admin, group: &str, topic: &TopicName) -> Result<Self, Error> {
+        let mut backlog = Self::of(admin, topic).await?;
+        backlog.resume(admin, group, false).await?;
+        Ok(backlog)
+    }
+
+    /// Returns the number of offsets.
+    pub fn offsets(&self) -> i64 {
+        self.0.values().map(|it| it.end.get() - it.start.get()).sum()
+    }
+
+    /// Returns all offsets of a topic, up to its first open transaction.
+    #[boxed]
+    pub(super) async fn of(admin: &Admin, topic: &TopicName) -> Result<Self, Error> {
+        let view = admin.cluster().require(std::slice::from_ref(topic)).await?;
+        let partitions = view.topics.get(topic).into_iter().flat_map(|it| it.topic_partitions());
+        let partitions = Vec::from_iter(partitions);
+        let starts = list(admin, &partitions, OffsetAt::Start).await?;
+        let ends = list(admin, &partitions, OffsetAt::End).await?;
+        let range = |(of, start): (TopicPartition, Offset)| {
+            let end = ends.get(&of).map_or(start, |end| start.max(*end));
+            (of, start..end)
+        };
+        Ok(Self(starts.into_iter().map(range).collect()))
+    }
+
+    /// Drops the offsets before the stored position. `waits` makes it wait for a transaction that may change the position.
+    pub(super) async fn resume(
+        &mut self,
+        admin: &Admin,
+        group: &str,
+        waits: bool,
+    ) -> Result<(), Error> {
+        let partitions = Vec::from_iter(self.0.keys().cloned());
+        for (of, stored) in position::load(admin, group, &partitions, waits).await? {
+            self.advance(&of, stored.offset);
+        }
+        Ok(())
+    }
+
+    pub(super) fn advance(&mut self, of: &TopicPartition, to: Offset) {
+        if let Some(offsets) = self.0.get_mut(of) {
+            offsets.start = to.clamp(offsets.start, offsets.end);
+        }
+    }
+
+    /// Returns the first partition that has unread offsets.
+    pub(super) fn next(&self) -> Option<(TopicPartition, Range<Offset>)> {
+        let (of, offsets) = self.0.iter().find(|(_, offsets)| !offsets.is_empty())?;
+        Some((of.clone(), offsets.clone()))
+    }
+
+    pub(super) fn position(&self) -> Committed {
+        self.0.iter().map(|(of, it)| (of.clone(), CommittedOffset::at(it.start))).collect()
+    }
+}
+
+async fn list(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    at: OffsetAt,
+) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+    let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+    let listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?.into_iter();
+    listed.map(|(of, listed)| Ok((of, listed?.offset.unwrap_or(Offset::ZERO)))).collect()
+}

@@ -1,0 +1,191 @@
+//! A replay, which writes the dead letters of a share group back to their topics (KIP-1191).
+//!
+//! A replay works in rounds. Each reads some letters, and then writes their jobs and its new position in one transaction. A repetition
+//! therefore continues exactly where the last round has ended, and a second replay fences the first.
+//!
+//! Anybody who may write to the dead letter topic can forge a letter. A replay therefore writes only to topics that the group reads.
+
+mod backlog;
+mod letter;
+mod position;
+mod reader;
+mod round;
+mod writer;
+
+use std::collections::BTreeMap;
+
+use protocol::ErrorCode;
+use protocol::ids::{Offset, TopicName, TopicPartition};
+use tokio::time::Instant;
+
+use crate::admin::Admin;
+use crate::boxed;
+use crate::error::Error;
+use backlog::dead_letter_topic;
+use round::{Entry, Round, Source};
+use writer::Writer;
+
+pub use backlog::{Backlog, TOPIC_KEY};
+pub use letter::Partitioning;
+pub use position::position_group;
+
+/// The plan of a replay.
+#[derive(Clone, Debug)]
+pub struct Replay {
+    /// The share group.
+    pub group: String,
+    /// The rule for the partition of a job.
+    pub partitioning: Partitioning,
+    /// True if the stored position is ignored.
+    pub from_start: bool,
+    /// True if nothing is written.
+    pub is_dry_run: bool,
+    /// The number of replayed letters at which it ends.
+    pub replayed_max: usize,
+    /// The number of failures at which it ends, so that the report can name each one.
+    pub failures_max: usize,
+    /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
+    pub batch_bytes_max: usize,
+    /// The time after which it reads no more letters.
+    pub deadline: Option<Instant>,
+}
+
+/// The outcome of the rounds that were committed.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    /// The number of letters that have gone to each topic.
+    pub replayed: BTreeMap<TopicName, usize>,
+    /// The number of records that are not letters of the group, or that name a topic which it does not read.
+    pub skipped: usize,
+    /// The letters that cannot be replayed. The position has passed them.
+    pub failures: Vec<FailedLetter>,
+    /// The number of offsets that are left; `None` if the replay has not begun.
+    pub remaining: Option<i64>,
+}
+
+/// A letter that cannot be replayed.
+#[derive(Clone, Debug)]
+pub struct FailedLetter {
+    /// Its partition in the dead letter topic.
+    pub partition: TopicPartition,
+    /// Its offset there.
+    pub offset: Offset,
+    /// The reason.
+    pub why: String,
+}
+
+impl Replay {
+    /// Replays the letters that exist now. After an error, the report has what was done before it.
+    #[boxed]
+    pub async fn run(&self, admin: &Admin, report: &mut Report) -> Result<(), Error> {
+        let topic = dead_letter_topic(admin, &self.group).await?;
+        let source = Source::new(admin, self, &topic).await?;
+        // The position is final only after an earlier replay has been fenced.
+        let writer = match self.is_dry_run {
+            true => None,
+            false => Some(Writer::fence(admin, &self.group).await?),
+        };
+        let mut backlog = Backlog::of(admin, &topic).await?;
+        if !self.from_start {
+            backlog.resume(admin, &self.group, writer.is_some()).await?;
+        }
+        let mut run = Run { plan: self, source, writer, backlog, report };
+        run.replay_all().await
+    }
+
+    fn is_over(&self, replayed: usize, failures: usize) -> bool {
+        replayed >= self.replayed_max
+            || failures >= self.failures_max
+            || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+}
+
+impl Report {
+    /// Returns the number of replayed letters.
+    pub fn total(&self) -> usize {
+        self.replayed.values().sum()
+    }
+
+    fn add(&mut self, partition: &TopicPartition, round: Round) {
+        for (offset, entry) in round.entries {
+            match entry {
+                Entry::Job(job) => *self.replayed.entry(job.topic).or_default() += 1,
+                Entry::Foreign => self.skipped += 1,
+                Entry::Failed(why) => {
+                    self.failures.push(FailedLetter { partition: partition.clone(), offset, why });
+                }
+            }
+        }
+    }
+}
+
+/// A replay that has begun.
+struct Run<'a> {
+    plan: &'a Replay,
+    source: Source<'a>,
+    /// `None` in a dry run.
+    writer: Option<Writer<'a>>,
+    backlog: Backlog,
+    report: &'a mut Report,
+}
+
+impl Run<'_> {
+    async fn replay_all(&mut self) -> Result<(), Error> {
+        self.report.remaining = Some(self.backlog.offsets());
+        if let Some(writer) = &self.writer {
+            writer.begin(&self.backlog.position()).await?;
+        }
+        while let Some((of, offsets)) = self.backlog.next().filter(|_| !self.is_over()) {
+            let round = self.source.read(&of, offsets, self.report).await?;
+            match self.commit(&of, &round).await {
+                Ok(()) => self.report.add(&of, round),
+                Err(error) if is_refusal(&error) => self.commit_singly(&of, round).await?,
+                Err(error) => return Err(error),
+            }
+        }
+        match &self.writer {
+            Some(writer) => writer.end(&self.backlog.position()).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Finds the jobs that their topics refuse, so that they do not block the others.
+    async fn commit_singly(&mut self, of: &TopicPartition, round: Round) -> Result<(), Error> {
+        for (offset, entry) in round.entries {
+            if self.is_over() {
+                break;
+            }
+            let mut single = Round { entries: vec![(offset, entry)], next: offset.next() };
+            match self.commit(of, &single).await {
+                Err(error) if is_refusal(&error) => {
+                    single.entries = vec![(offset, Entry::Failed(error.to_string()))];
+                    self.commit(of, &single).await?;
+                }
+                committed => committed?,
+            }
+            self.report.add(of, single);
+        }
+        Ok(())
+    }
+
+    async fn commit(&mut self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
+        let mut after = self.backlog.clone();
+        after.advance(of, round.next);
+        if let Some(writer) = &self.writer {
+            writer.commit(round.jobs(), &after.position()).await?;
+        }
+        self.report.remaining = Some(after.offsets());
+        self.backlog = after;
+        Ok(())
+    }
+
+    fn is_over(&self) -> bool {
+        self.plan.is_over(self.report.total(), self.report.failures.len())
+    }
+}
+
+/// Returns whether a topic has refused a record because of its content.
+fn is_refusal(error: &Error) -> bool {
+    use ErrorCode::{InvalidRecord, MessageTooLarge, RecordListTooLarge};
+    matches!(error.code(), Some(MessageTooLarge | RecordListTooLarge | InvalidRecord))
+}

@@ -1,0 +1,190 @@
+//! A round: the letters that one transaction replays.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use bytes::Bytes;
+use protocol::batch::Header;
+use protocol::ids::{Offset, TopicName, TopicPartition};
+
+use super::letter::Letter;
+use super::reader::{Read, Reader};
+use super::{Replay, Report};
+use crate::admin::Admin;
+use crate::boxed;
+use crate::consumer::{self, Peek};
+use crate::error::Error;
+use crate::producer::Record;
+
+/// The limits of a round. Its last job may exceed the bytes.
+const ENTRIES_MAX: usize = 500;
+const BYTES_MAX: usize = 1 << 20;
+/// The time by which a producer's clock may be ahead of the broker's.
+const SKEW_MS: i64 = 60_000;
+
+/// Consecutive records of one partition of the dead letter topic.
+#[derive(Debug)]
+pub(super) struct Round {
+    pub(super) entries: Vec<(Offset, Entry)>,
+    /// The position after them.
+    pub(super) next: Offset,
+}
+
+/// The fate of one record of the dead letter topic.
+#[derive(Debug)]
+pub(super) enum Entry {
+    Job(Record),
+    /// It is not a letter of the group, or names a topic that the group does not read.
+    Foreign,
+    /// It cannot be replayed, for this reason.
+    Failed(String),
+}
+
+/// Reads rounds.
+#[derive(Debug)]
+pub(super) struct Source<'a> {
+    plan: &'a Replay,
+    /// The topics that the group reads, with their numbers of partitions.
+    targets: BTreeMap<TopicName, usize>,
+    letters: Reader,
+    originals: Reader,
+}
+
+impl Round {
+    pub(super) fn jobs(&self) -> Vec<Record> {
+        let job = |(_, entry): &(Offset, Entry)| match entry {
+            Entry::Job(job) => Some(job.clone()),
+            Entry::Foreign | Entry::Failed(_) => None,
+        };
+        self.entries.iter().filter_map(job).collect()
+    }
+}
+
+impl<'a> Source<'a> {
+    pub(super) async fn new(
+        admin: &Admin,
+        plan: &'a Replay,
+        letters: &TopicName,
+    ) -> Result<Self, Error> {
+        let reader = || Reader::new(admin.cluster(), plan.batch_bytes_max);
+        let targets = targets(admin, &plan.group, letters).await?;
+        Ok(Self { plan, targets, letters: reader(), originals: reader() })
+    }
+
+    /// Reads the first of these offsets. `before` has the earlier rounds, which count toward the limits of the replay.
+    pub(super) async fn read(
+        &mut self,
+        of: &TopicPartition,
+        offsets: Range<Offset>,
+        before: &Report,
+    ) -> Result<Round, Error> {
+        let mut round = Round { entries: Vec::new(), next: offsets.start };
+        let (mut replayed, mut failures, mut bytes) = (before.total(), before.failures.len(), 0);
+        while round.next < offsets.end
+            && round.entries.len() < ENTRIES_MAX
+            && bytes < BYTES_MAX
+            && !self.plan.is_over(replayed, failures)
+        {
+            let (entry, next) = match self.step(of, round.next..offsets.end).await {
+                Ok(step) => step,
+                // The next round begins with this error, and has nothing to lose.
+                Err(_) if round.next > offsets.start => break,
+                Err(error) => return Err(error),
+            };
+            round.next = next;
+            match &entry {
+                Some((_, Entry::Job(job))) => (replayed, bytes) = (replayed + 1, bytes + size(job)),
+                Some((_, Entry::Failed(_))) => failures += 1,
+                Some((_, Entry::Foreign)) | None => {}
+            }
+            round.entries.extend(entry);
+        }
+        Ok(round)
+    }
+
+    /// Reads at most one record, and returns the offset after it.
+    async fn step(
+        &mut self,
+        of: &TopicPartition,
+        offsets: Range<Offset>,
+    ) -> Result<(Option<(Offset, Entry)>, Offset), Error> {
+        match self.letters.read(of, offsets.start).await? {
+            Read::Record(record) if record.offset < offsets.end => {
+                let offset = record.offset;
+                Ok((Some((offset, self.entry(record).await?)), offset.next()))
+            }
+            Read::Record(_) => Ok((None, offsets.end)),
+            Read::Gap(next) => Ok((None, next)),
+            Read::Absent => Err(Error::Invalid(format!(
+                "offset {} of {of} was deleted during the replay: repeat it",
+                offsets.start
+            ))),
+        }
+    }
+
+    async fn entry(&mut self, record: consumer::Record) -> Result<Entry, Error> {
+        let letter = Letter::parse(record).filter(|letter| letter.group == self.plan.group);
+        let Some(mut letter) = letter else { return Ok(Entry::Foreign) };
+        let Some(&count) = self.targets.get(&letter.origin.topic) else {
+            return Ok(Entry::Foreign);
+        };
+        let (origin, offset) = (&letter.origin, letter.offset);
+        if !usize::try_from(origin.partition.get()).is_ok_and(|index| index < count) {
+            return Ok(Entry::Failed(format!("its partition {origin} does not exist")));
+        }
+        if !letter.has_content() {
+            match self.original(&letter).await? {
+                Ok(original) => letter.record = original,
+                Err(why) => {
+                    let why = format!("it has no content, and offset {offset} of {origin} {why}");
+                    return Ok(Entry::Failed(why));
+                }
+            }
+        }
+        Ok(Entry::Job(letter.into_job(self.plan.partitioning, count)))
+    }
+
+    /// Returns the record that a letter is about, or the reason why it cannot be used.
+    async fn original(
+        &mut self,
+        letter: &Letter,
+    ) -> Result<Result<consumer::Record, &'static str>, Error> {
+        let record = match self.originals.read(&letter.origin, letter.offset).await? {
+            Read::Record(record) if record.offset == letter.offset => record,
+            _ => return Ok(Err("is gone, or was not committed")),
+        };
+        // A topic that was deleted and created again has other records at the same offsets.
+        if record.timestamp.get() > letter.record.timestamp.get().saturating_add(SKEW_MS) {
+            return Ok(Err("is newer than the letter"));
+        }
+        let is_whole = record.headers.len() < Peek::HEADERS_MAX;
+        Ok(if is_whole { Ok(record) } else { Err("has too many headers") })
+    }
+}
+
+/// Returns the topics that may get the jobs of a group, with their numbers of partitions.
+#[boxed]
+async fn targets(
+    admin: &Admin,
+    group: &str,
+    letters: &TopicName,
+) -> Result<BTreeMap<TopicName, usize>, Error> {
+    let mut names =
+        Vec::from_iter(admin.share_offsets(group).await?.into_keys().map(|it| it.topic));
+    names.dedup();
+    names.retain(|name| name != letters && !name.starts_with("__"));
+    if names.is_empty() {
+        let why = format!("group \"{group}\" reads no topic that you may describe");
+        return Err(Error::Invalid(why));
+    }
+    let view = admin.cluster().require(&names).await?;
+    let topics = names.iter().filter_map(|name| view.topics.get(name));
+    Ok(topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect())
+}
+
+/// Returns the memory that a job takes.
+fn size(job: &Record) -> usize {
+    let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+    let headers = job.headers.iter().map(|it| size_of::<Header>() + it.key.len() + len(&it.value));
+    len(&job.key) + len(&job.value) + headers.sum::<usize>()
+}

@@ -1,0 +1,92 @@
+//! The writer of a replay, which commits jobs together with the position after their letters.
+
+use std::time::Duration;
+
+use super::is_refusal;
+use super::position::{self, position_group};
+use crate::admin::Admin;
+use crate::boxed;
+use crate::consumer::GroupMetadata;
+use crate::error::Error;
+use crate::offsets::Committed;
+use crate::producer::{Compression, Producer, ProducerOptions, Record};
+
+/// The time for which a replay that was killed holds back the groups that read only committed records.
+const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The producer's own limit for a record. The reader and the topic have lower ones.
+const RECORD_BYTES_MAX: usize = 1 << 28;
+
+/// The only writer for a share group.
+#[derive(Debug)]
+pub(super) struct Writer<'a> {
+    admin: &'a Admin,
+    group: &'a str,
+    producer: Producer,
+}
+
+impl<'a> Writer<'a> {
+    /// Fences any other replay of the group, and aborts its transaction.
+    pub(super) async fn fence(admin: &'a Admin, group: &'a str) -> Result<Self, Error> {
+        let options = ProducerOptions {
+            transactional_id: Some(position_group(group)),
+            transaction_timeout: TRANSACTION_TIMEOUT,
+            delivery_timeout: TRANSACTION_TIMEOUT,
+            // A letter is not compressed, but its job may have fitted into its topic only because it was.
+            compression: Compression::Zstd,
+            request_bytes: RECORD_BYTES_MAX,
+            buffer_bytes: RECORD_BYTES_MAX,
+            create_topics: false,
+            ..ProducerOptions::default()
+        };
+        let producer = Producer::new(admin.cluster().clone(), options)?;
+        producer.init_transactions().await?;
+        Ok(Self { admin, group, producer })
+    }
+
+    /// Marks the copy of the position as unfinished. The exact position is stored first, so that it can be missing only after it has expired.
+    pub(super) async fn begin(&self, position: &Committed) -> Result<(), Error> {
+        self.commit(Vec::new(), position).await?;
+        position::keep(self.admin, self.group, position, false).await
+    }
+
+    pub(super) async fn end(&self, position: &Committed) -> Result<(), Error> {
+        position::keep(self.admin, self.group, position, true).await
+    }
+
+    /// Writes the jobs and the position, or neither.
+    #[boxed]
+    pub(super) async fn commit(
+        &self,
+        jobs: Vec<Record>,
+        position: &Committed,
+    ) -> Result<(), Error> {
+        self.producer.begin_transaction()?;
+        let Err(error) = self.write(jobs, position).await else {
+            return self.producer.commit_transaction().await;
+        };
+        let aborted = self.producer.abort_transaction().await;
+        // Only a refusal lets the replay continue. Any other error says more than that of the abort.
+        Err(aborted.err().filter(|_| is_refusal(&error)).unwrap_or(error))
+    }
+
+    async fn write(&self, jobs: Vec<Record>, position: &Committed) -> Result<(), Error> {
+        let (mut deliveries, mut errors) = (Vec::new(), Vec::new());
+        for job in jobs {
+            match self.producer.send(job).await {
+                Ok(delivery) => deliveries.push(delivery),
+                Err(error) => errors.push(error),
+            }
+        }
+        self.producer.flush().await;
+        for delivery in deliveries {
+            errors.extend(delivery.await.err());
+        }
+        // A refusal makes the records after it fail too, so it is the cause.
+        if let Some(error) = errors.into_iter().min_by_key(|error| !is_refusal(error)) {
+            return Err(error);
+        }
+        let group = position_group(self.group);
+        let group = GroupMetadata { group, generation: -1, member: String::new(), instance: None };
+        self.producer.send_offsets_to_transaction(position, &group).await
+    }
+}

@@ -1,0 +1,327 @@
+//! `sapwood queue create` and `sapwood queue replay`.
+
+use std::process::{Child, Stdio};
+
+use client::admin::Isolation;
+use client::producer::{Compression, ProducerOptions};
+use protocol::ids::PartitionIndex;
+use sapwood_tests::process::{CmdOutput, sapwood_command};
+use serde_json::Value;
+
+use super::*;
+
+impl Queue {
+    /// Starts a broker on which the command has completed the queue.
+    async fn created(options: &str, change: impl FnOnce(&mut Properties)) -> Self {
+        let queue = Self::start_with(&[], change).await;
+        queue.run(format!("queue create jobs --group workers {options}").trim_end());
+        queue
+    }
+
+    fn command(&self, words: &str) -> std::process::Command {
+        let mut command = sapwood_command().expect("the binary");
+        command.args(words.split(' ')).env("SAPWOOD_BROKERS", self.broker.address().to_string());
+        command
+    }
+
+    fn try_run(&self, words: &str) -> CmdOutput {
+        CmdOutput::by(&mut self.command(words)).expect("sapwood runs")
+    }
+
+    #[track_caller]
+    fn refuses(&self, words: &str, code: i32, why: &str) {
+        let output = self.try_run(words);
+        assert!(output.code == Some(code) && output.err.contains(why), "{words}: {output:?}");
+    }
+
+    /// Replays, and returns the numbers of replayed, skipped, failed and remaining letters, and the whole report.
+    #[track_caller]
+    fn replay(&self, options: &str) -> ([i64; 4], Value) {
+        let output = self.try_run(format!("queue replay workers -o json {options}").trim_end());
+        let report: Value = serde_json::from_str(&output.out).expect(&output.err);
+        let counts = ["replayed", "skipped", "failed", "remaining"]
+            .map(|key| report[key].as_i64().expect(key));
+        assert_eq!(output.code, Some(i32::from(counts[2] > 0)), "{output:?}");
+        (counts, report)
+    }
+
+    /// Rejects the next records, and waits until the dead letter topic has `total` letters.
+    async fn reject(&self, offsets: Range<i64>, total: usize) {
+        let mut ada = self.join("ada");
+        for offset in offsets {
+            assert_eq!(ada.take_offsets(1), [offset]);
+            ada.decide(offset..offset + 1, Verdict::Reject);
+        }
+        self.dead_letters(total).await;
+        ada.leave();
+    }
+
+    async fn post(&self, letters: impl IntoIterator<Item = Record>) {
+        self.client().write(letters).await.expect("the letters");
+    }
+
+    /// Returns the committed jobs, by partition and offset.
+    async fn jobs(&self, partitions: i32) -> Vec<client::consumer::Record> {
+        let read = self.client().read_as(&name(TOPIC), partitions, Isolation::ReadCommitted).await;
+        read.expect("the jobs").into_values().flatten().collect()
+    }
+
+    /// Posts 3,000 letters, and starts a replay that a quota slows down. Returns when it has committed some.
+    async fn begin_slow_replay(&self) -> Child {
+        let padded =
+            |number: i64| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 100));
+        self.post((0..3_000).map(padded)).await;
+        self.run("quota set --client slow --produce 5kB");
+        let mut command = self.command("queue replay workers -X client.id=slow");
+        let child =
+            command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
+        let has_begun = || (self.replay("--dry-run").0[0] < 3_000).then_some(());
+        wait::until("the first round", LIMIT, has_begun).expect("it is committed");
+        child
+    }
+
+    async fn assert_replayed_once_and_in_order(&self) {
+        let values = Vec::from_iter(self.jobs(1).await.into_iter().filter_map(|it| it.value));
+        assert_eq!(values, Vec::from_iter((0..3_000).map(|number| number.to_string())));
+    }
+}
+
+/// Returns a letter as the broker writes it. Its value is its offset.
+fn letter(group: &str, topic: &str, partition: i32, offset: i64) -> Record {
+    signed(Record::new(name(LETTERS), offset.to_string()), group, topic, partition, offset)
+}
+
+fn signed(record: Record, group: &str, topic: &str, partition: i32, offset: i64) -> Record {
+    record
+        .header("__dlq.errors.topic", topic.to_owned())
+        .header("__dlq.errors.partition", partition.to_string())
+        .header("__dlq.errors.offset", offset.to_string())
+        .header("__dlq.errors.group", group.to_owned())
+}
+
+/// Returns bytes that cannot be compressed.
+fn noise(seed: i64, len: usize) -> Vec<u8> {
+    let next = |state: &u64| Some(state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
+    let states = std::iter::successors(Some(seed as u64), next);
+    states.skip(2).map(|state| (state >> 56) as u8).take(len).collect()
+}
+
+#[tokio::test]
+async fn a_new_queue_has_safe_defaults_and_shows_its_lag_before_the_first_worker() {
+    let queue = Queue::start_with(&[], |it| {
+        it.set("errors.deadletterqueue.topic.name.prefix", "dead-").set("num.partitions", "3");
+    })
+    .await;
+    assert_eq!(
+        queue.run("queue create mail --lock-duration 45s --key-order"),
+        "created topic \"mail\" with 1 partition\n\
+         created topic \"dead-mail\" with 1 partition\n\
+         created share group \"mail\" at the first record\n\
+         set errors.deadletterqueue.copy.record.enable=true\n\
+         set errors.deadletterqueue.topic.name=dead-mail\n\
+         set share.auto.offset.reset=earliest\n\
+         set share.isolation.level=read_committed\n\
+         set share.key.order=true\n\
+         set share.record.lock.duration.ms=45000\n\
+         set share.redelivery.backoff.max.ms=300000\n\
+         set share.redelivery.backoff.ms=1000\n"
+    );
+    assert!(queue.run("topic config get dead-mail retention.ms").contains("2592000000"));
+    queue.post([Record::new(name("mail"), "job")]).await;
+    let offsets = queue.client().admin().share_offsets("mail").await.expect("the offsets");
+    assert_eq!(Vec::from_iter(offsets.values().map(|it| it.lag)), [Some(1)]);
+}
+
+#[tokio::test]
+async fn a_repeated_creation_keeps_the_position_and_the_settings() {
+    let queue = Queue::start(&[("share.redelivery.backoff.ms", "600000")]).await;
+    queue.write(3);
+    let first = queue.try_run("queue create jobs -g workers");
+    assert!(first.err.contains("keeps share.redelivery.backoff.ms=600000"), "{first:?}");
+    assert_eq!(queue.progress().await, (Some(0), Some(3)));
+    queue.run("group seek workers --to 2 --execute");
+    assert_eq!(
+        queue.run("queue create jobs -g workers"),
+        "topic \"jobs\" already exists\ntopic \"dlq.jobs\" already exists\nshare group \"workers\" already exists\n"
+    );
+    queue.refuses("queue create jobs -g workers --backoff 2s", 3, "already has");
+    assert_eq!(queue.progress().await, (Some(2), Some(1)));
+}
+
+#[tokio::test]
+async fn a_queue_that_is_refused_leaves_nothing_behind() {
+    let queue = Queue::start(&[]).await;
+    queue.run("group seek readers --topics jobs --to start --execute");
+    queue.run("topic create table -c cleanup.policy=compact");
+    queue.run("topic create dlq.closed");
+    let before = queue.run("topic list -o name");
+    queue.refuses("queue create new -g readers", 3, "not a share group");
+    queue.refuses("queue create table", 1, "compacted");
+    queue.refuses("queue create new -c cleanup.policy=compact", 1, "compacted");
+    queue.refuses("queue create closed", 1, "does not accept dead letters");
+    for options in ["--delivery-limit 1", "--group-config no.such.key=1", "-r 2"] {
+        assert_ne!(queue.try_run(&format!("queue create new {options}")).code, Some(0));
+    }
+    assert_eq!(queue.run("topic list -o name"), before);
+    assert!(!queue.run("group config list new --own").contains("share."));
+}
+
+#[tokio::test]
+async fn rejected_jobs_come_back_once_with_their_content() {
+    let queue = Queue::created("", |_| {}).await;
+    let job = |value| Record::new(name(TOPIC), value).key("k").header("__dlq.errors.topic", "own");
+    let old = TimestampMs(wait::wall_ms() - 3_600_000);
+    queue.write_batch([job("a").timestamp(old), job("b"), job("c")]);
+    queue.reject(0..3, 3).await;
+    assert_eq!(queue.replay("--dry-run").0, [3, 0, 0, 0]);
+    assert_eq!(queue.replay("-n 2").0, [2, 0, 0, 1]);
+    assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+    assert_eq!(queue.replay("").0, [0; 4]);
+    let jobs = queue.jobs(1).await;
+    let content =
+        |it: &client::consumer::Record| (it.key.clone(), it.value.clone(), it.headers.clone());
+    let contents = Vec::from_iter(jobs.iter().map(content));
+    assert_eq!(contents[..3], contents[3..]);
+    assert!(jobs[3].timestamp > old);
+    assert_eq!(queue.replay("--from-start").0, [3, 0, 0, 0]);
+}
+
+#[tokio::test]
+async fn a_job_returns_to_the_partition_of_its_key() {
+    let queue = Queue::start(&[]).await;
+    queue.client().admin().create_partitions(&name(TOPIC), 12).await.expect("more partitions");
+    queue.run("queue create jobs -g workers");
+    // Of 12 partitions, murmur2 maps the key to 4, and crc32 to 3.
+    let keyed = |partition: i32| letter(GROUP, TOPIC, partition, partition.into()).key("a");
+    queue.post([keyed(4), keyed(3), keyed(7), letter(GROUP, TOPIC, 9, 9)]).await;
+    let mut seen = 0;
+    for (partitioner, wanted) in [
+        ("auto", [4, 3, 4, 9]),
+        ("recorded", [4, 3, 7, 9]),
+        ("murmur2", [4, 4, 4, 9]),
+        ("crc32", [3, 3, 3, 9]),
+    ] {
+        queue.replay(&format!("--from-start --partitioner {partitioner}"));
+        let mut jobs = queue.jobs(12).await;
+        jobs.sort_by_key(|it| it.timestamp);
+        let place = |value: &str| {
+            let job = jobs[seen..].iter().find(|it| it.value.as_deref() == Some(value.as_bytes()));
+            job.expect(value).partition.partition
+        };
+        assert_eq!(["4", "3", "7", "9"].map(place), wanted.map(PartitionIndex), "{partitioner}");
+        seen = jobs.len();
+    }
+}
+
+#[tokio::test]
+async fn a_forged_letter_neither_steers_nor_blocks_a_replay() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.run("topic create payments");
+    queue.run("topic config set jobs max.message.bytes=10000");
+    let oversized = signed(Record::new(name(LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
+    queue
+        .post([
+            letter(GROUP, TOPIC, 0, 1),
+            letter(GROUP, "payments", 0, 0),
+            signed(letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
+            letter("others", TOPIC, 0, 0),
+            Record::new(name(LETTERS), "no letter"),
+            letter(GROUP, TOPIC, -1, 0),
+            oversized,
+            letter(GROUP, TOPIC, 0, 2),
+        ])
+        .await;
+    let (counts, report) = queue.replay("");
+    assert_eq!(counts, [2, 4, 2, 0]);
+    assert_eq!([0, 1].map(|at| report["failures"][at]["offset"].as_i64()), [Some(5), Some(6)]);
+    assert_eq!(
+        Vec::from_iter(queue.jobs(1).await.into_iter().filter_map(|it| it.value)),
+        ["1", "2"]
+    );
+    let payments = queue.client().extent(&partition(&name("payments"), 0)).await;
+    assert_eq!(payments.expect("the offsets"), (0, 0));
+}
+
+#[tokio::test]
+async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
+    let option = "--group-config errors.deadletterqueue.copy.record.enable=false";
+    let queue = Queue::created(option, |_| {}).await;
+    queue.write_batch(["a", "b", "c"].map(|value| Record::new(name(TOPIC), value)));
+    queue.reject(0..3, 3).await;
+    queue.run("topic trim jobs --offset 1 -y");
+    let (counts, report) = queue.replay("");
+    assert_eq!((counts, report["failures"][0]["offset"].as_i64()), ([2, 0, 1, 0], Some(0)));
+    let values = Vec::from_iter(queue.jobs(1).await.into_iter().map(|it| it.value));
+    assert_eq!(values, ["b", "c", "b", "c"].map(|value| Some(value.into())));
+}
+
+#[tokio::test]
+async fn a_job_that_fits_only_when_compressed_fits_again() {
+    let queue = Queue::created("", |_| {}).await;
+    let options = ProducerOptions {
+        compression: Compression::Gzip,
+        request_bytes: 8 << 20,
+        ..ProducerOptions::default()
+    };
+    let producer = queue.client().producer(options).expect("a producer");
+    producer.write(Record::new(name(TOPIC), vec![b'x'; 3 << 20])).await.expect("it fits");
+    queue.reject(0..1, 1).await;
+    queue.run("topic trim jobs --offset 1 -y");
+    assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+    assert_eq!(queue.jobs(1).await[0].value.as_ref().map(|it| it.len()), Some(3 << 20));
+}
+
+#[tokio::test]
+async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
+    let queue = Queue::created("", |_| {}).await;
+    let mut slow = queue.begin_slow_replay().await;
+    slow.kill().expect("it runs");
+    slow.wait().expect("it ends");
+    let [replayed, ..] = queue.replay("").0;
+    assert!((1..3_000).contains(&replayed), "{replayed}");
+    queue.assert_replayed_once_and_in_order().await;
+}
+
+#[tokio::test]
+async fn a_second_replay_fences_the_first() {
+    let queue = Queue::created("", |_| {}).await;
+    let slow = queue.begin_slow_replay().await;
+    queue.replay("");
+    queue.run("quota unset --client slow");
+    let error = String::from_utf8(slow.wait_with_output().expect("it ends").stderr).expect("text");
+    assert!(error.contains("another replay has taken over"), "{error}");
+    queue.assert_replayed_once_and_in_order().await;
+}
+
+/// The deletion of the group stands for the expiry of its offsets.
+#[tokio::test]
+async fn the_position_of_an_interrupted_replay_does_not_expire_silently() {
+    let queue = Queue::created("", |_| {}).await;
+    let mut slow = queue.begin_slow_replay().await;
+    slow.kill().expect("it runs");
+    slow.wait().expect("it ends");
+    queue.run("txn terminate workers.replay -y");
+    queue.run("group delete workers.replay -y");
+    let advice =
+        "group seek workers.replay --to-group workers.replay.kept --topics dlq.jobs --execute";
+    queue.refuses("queue replay workers", 1, advice);
+    queue.run(advice);
+    assert_eq!(queue.replay("").0, [3_000, 0, 0, 0]);
+}
+
+#[tokio::test]
+#[ignore = "slow: offsets last at least a minute"]
+async fn the_position_outlives_the_retention_of_offsets() {
+    let queue = Queue::created("", |it| {
+        it.set("offsets.retention.minutes", "1").set("offsets.retention.check.interval.ms", "1000");
+    })
+    .await;
+    queue.post([letter(GROUP, TOPIC, 0, 0)]).await;
+    assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+    let admin = queue.client().admin();
+    let has_expired =
+        async || admin.committed_offsets("workers.replay").await.is_ok_and(|it| it.is_empty());
+    wait::until_async("the expiry", 3 * LIMIT, has_expired).await.expect("they expire");
+    queue.post([letter(GROUP, TOPIC, 0, 1)]).await;
+    assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+}

@@ -1,0 +1,245 @@
+//! Dead letters lose no content silently, a long job keeps its connection, and skipped records leave a trace.
+
+use protocol::batch::{Compression, Header};
+use sapwood_tests::process::http;
+
+use super::*;
+
+const NAME: (&str, &str) = ("errors.deadletterqueue.topic.name", LETTERS);
+const COPY: (&str, &str) = ("errors.deadletterqueue.copy.record.enable", "true");
+const DROP: (&str, &str) = ("errors.deadletterqueue.on.failure", "drop");
+const MISSING: &str = "__dlq.errors.content.missing";
+
+async fn await_obstacle(queue: &Queue, text: &str) -> String {
+    let find = async || queue.describe().await.obstacles.into_iter().find(|why| why.contains(text));
+    wait::until_async(text, LIMIT, async || find().await.is_some()).await.expect("it is given");
+    find().await.expect("it lasts")
+}
+
+async fn await_end(queue: &Queue, end: i64) {
+    let has_ended = async || queue.progress().await == (Some(end), Some(0));
+    wait::until_async("the end", LIMIT, has_ended).await.expect("the records are archived");
+}
+
+/// Rejects the records at these offsets, and returns the member.
+fn reject(queue: &Queue, offsets: Range<i64>) -> Worker {
+    let mut ada = queue.join("ada");
+    for offset in offsets {
+        assert_eq!(ada.take_offsets(1), [offset]);
+        ada.decide(offset..offset + 1, Verdict::Reject);
+    }
+    ada
+}
+
+fn write_compressed(queue: &Queue, value: &[u8], headers: &[Header]) {
+    let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+    let mut batch = BatchBuilder::new(options);
+    batch.append(TimestampMs(wait::wall_ms()), Some(b"key"), Some(value), headers);
+    queue.write_built(batch);
+}
+
+/// Returns bytes that no codec shrinks.
+fn noise(len: usize) -> Vec<u8> {
+    let next = |it: &u64| Some(it.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
+    std::iter::successors(Some(1), next).map(|it| (it >> 56) as u8).take(len).collect()
+}
+
+/// Starts a queue whose dead letter topic takes 2,000 bytes, and writes records with these values.
+async fn start_narrow(values: &[&[u8]]) -> Queue {
+    let queue = Queue::start(&[NAME, COPY]).await;
+    queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
+    queue.write_batch(values.iter().map(|value| Record::new(name(TOPIC), value.to_vec())));
+    queue
+}
+
+#[tokio::test]
+async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
+    let mut queue = Queue::start(&[NAME, COPY]).await;
+    queue.write_batch([
+        Record::new(name(TOPIC), "job").key("small").header("trace", "7"),
+        Record::new(name(TOPIC), vec![b'x'; 5_000]).key("large"),
+    ]);
+    let mut ada = queue.join("ada");
+    ada.take(2);
+    ada.decide(0..2, Verdict::Reject);
+    await_obstacle(&queue, "topic dlq.jobs does not exist").await;
+    assert_eq!(queue.progress().await, (Some(0), Some(2)));
+    queue.broker.kill();
+    queue.broker.restart().expect("it starts");
+    let mut bob = queue.join("bob");
+    bob.assert_idle();
+    queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
+    let letters = queue.dead_letters(2).await;
+    let names = ["topic", "partition", "offset", "group", "delivery.count", "message"];
+    let values = names.map(|name| header(&letters[0], &format!("__dlq.errors.{name}")));
+    assert_eq!(values, [TOPIC, "0", "0", GROUP, "1", "Offset rejected by client."]);
+    assert_eq!(
+        (header(&letters[0], "trace"), letters[0].key.as_deref()),
+        ("7", Some(&b"small"[..]))
+    );
+    assert_eq!(
+        (header(&letters[1], "__dlq.errors.offset"), letters[1].value.as_deref()),
+        ("1", Some(&[b'x'; 5_000][..])),
+        "it fits once it is compressed"
+    );
+    wait::until_async("the end", LIMIT, async || queue.progress().await == (Some(2), Some(0)))
+        .await
+        .expect("they are archived");
+}
+
+#[tokio::test]
+async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
+    let queue = Queue::start_with(&[], |it| {
+        _ = it.set("errors.deadletterqueue.auto.create.topics.enable", "true")
+    })
+    .await;
+    queue.run("topic create dlq.plain");
+    queue.run("topic create dlq.latest -c errors.deadletterqueue.group.enable=true -c cleanup.policy=compact");
+    for (topic, why) in [
+        ("other", "must begin with dlq."),
+        ("__x", "must not begin with __"),
+        ("dlq.plain", "group.enable=true"),
+        ("dlq.latest", "is compacted"),
+    ] {
+        let refused =
+            queue.set(&[("errors.deadletterqueue.topic.name", topic)]).await.expect_err(topic);
+        assert!(refused.to_string().contains(why), "{refused}");
+    }
+    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    ada.take(1);
+    ada.decide(0..1, Verdict::Reject);
+    let letter = queue.dead_letters(1).await.remove(0);
+    assert_eq!(
+        (letter.value, letter.headers.len()),
+        (None, 6),
+        "records are not copied by default"
+    );
+}
+
+/// Regression: the size of a letter was counted uncompressed, and a letter that seemed too large lost its content.
+#[tokio::test]
+async fn a_record_that_its_topic_took_compressed_arrives_whole() {
+    let queue = Queue::start(&[NAME, COPY]).await;
+    queue.create_dead_letter_topic().await;
+    let values = [vec![b'x'; 1_200_000], vec![b'y'; 20 << 20]];
+    values.iter().for_each(|value| write_compressed(&queue, value, &[]));
+    let _ada = reject(&queue, 0..2);
+    for (letter, value) in queue.dead_letters(2).await.iter().zip(&values) {
+        assert_eq!((letter.key.as_deref(), letter.headers.len()), (Some(&b"key"[..]), 6));
+        assert!(letter.value.as_deref() == Some(value.as_slice()));
+    }
+}
+
+#[tokio::test]
+async fn a_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass() {
+    let large = noise(5_000);
+    let queue = start_narrow(&[&large, b"small"]).await;
+    let _ada = reject(&queue, 0..2);
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"small"[..]));
+    let why = await_obstacle(&queue, "max.message.bytes=2000").await;
+    let size = why.strip_prefix("The dead letter of offset 0 has ").expect(&why);
+    let size: usize = size.split(' ').next().and_then(|it| it.parse().ok()).expect(&why);
+    assert_eq!(queue.progress().await.0, Some(0));
+    queue.run(&format!("topic alter dlq.jobs -c max.message.bytes={size}"));
+    assert_eq!(queue.dead_letters(2).await[1].value.as_deref(), Some(&large[..]));
+    await_end(&queue, 2).await;
+    assert_eq!(queue.describe().await.obstacles, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_letter_obeys_the_compression_settings_of_its_topic() {
+    let queue = start_narrow(&[&[b'x'; 5_000]]).await;
+    queue.run("topic alter dlq.jobs -c compression.type=uncompressed");
+    let _ada = reject(&queue, 0..1);
+    await_obstacle(&queue, "max.message.bytes=2000").await;
+    queue.run(
+        "topic alter dlq.jobs -c compression.type=gzip -c max.decompressed.message.bytes=3000",
+    );
+    await_obstacle(&queue, "max.decompressed.message.bytes=3000").await;
+    queue.run("topic alter dlq.jobs -c max.decompressed.message.bytes=6000");
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&[b'x'; 5_000][..]));
+}
+
+#[tokio::test]
+async fn a_letter_without_content_says_why() {
+    let mut queue = start_narrow(&[&noise(5_000), &noise(6_000)]).await;
+    write_compressed(&queue, b"job", &vec![Header::new("", Some("")); 10_001]);
+    write_compressed(&queue, &vec![0; 65 << 20], &[]);
+    let _ada = reject(&queue, 0..4);
+    queue.dead_letters(2).await;
+    await_obstacle(&queue, "the largest of 2").await;
+    queue.run("topic trim jobs --offset 1 -y");
+    // New metadata spares the wait for the next review.
+    queue.run("topic create other");
+    queue.dead_letters(3).await;
+    queue.set(&[DROP]).await.expect("it is valid");
+    let letters = queue.dead_letters(4).await;
+    assert!(letters.iter().all(|it| it.key.is_none() && it.value.is_none()));
+    let reasons = letters.iter().map(|it| (header(it, "__dlq.errors.offset"), header(it, MISSING)));
+    assert_eq!(
+        Vec::from_iter(reasons),
+        [
+            ("2", "The record has more than 10,000 headers."),
+            ("3", "The batch of the record decompresses to more than 64 MiB."),
+            ("0", "The record was deleted."),
+            ("1", "The record is too large for the dead letter topic."),
+        ]
+    );
+    queue.await_count("dead_letters_without_content", "", 4.0);
+    await_end(&queue, 4).await;
+    assert_eq!(queue.broker.child().output().matches("without their content").count(), 4);
+}
+
+/// Regression: the letters were dropped.
+#[tokio::test]
+async fn letters_wait_when_their_group_no_longer_names_a_topic() {
+    let queue = Queue::start(&[NAME, COPY]).await;
+    queue.write(1);
+    let _ada = reject(&queue, 0..1);
+    queue.set(&[(NAME.0, "")]).await.expect("it is valid");
+    await_obstacle(&queue, "no longer names a topic").await;
+    queue.create_dead_letter_topic().await;
+    assert_eq!(queue.progress().await, (Some(0), Some(1)));
+    queue.set(&[NAME]).await.expect("it is allowed");
+    assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
+}
+
+/// Regression: `connections.max.idle.ms` ended the session of a member that was busy with a job, and the job ran again.
+#[tokio::test]
+async fn a_connection_is_not_idle_while_its_member_holds_a_record() {
+    let queue = Queue::start_with(&[], |it| _ = it.set("connections.max.idle.ms", "2000")).await;
+    let await_close = |client: RawClient| {
+        let mut stream = client.into_stream();
+        stream.set_read_timeout(Some(LIMIT)).expect("a timeout");
+        assert_eq!(std::io::Read::read(&mut stream, &mut [0]).ok(), Some(0));
+    };
+    queue.write(1);
+    let mut ada = queue.join("ada");
+    assert_eq!(ada.take(1), [(0, 1)]);
+    for member in ["bob", "cy"] {
+        let mut idle = queue.join(member);
+        idle.assert_idle();
+        await_close(idle.client);
+    }
+    ada.decide(0..1, Verdict::Accept);
+    await_close(ada.client);
+}
+
+#[tokio::test]
+async fn a_new_group_that_skips_records_says_so() {
+    const TRACE: &str = "Share group workers has skipped 3 earlier records of jobs-0";
+    let mut queue = Queue::start(&[("share.auto.offset.reset", "latest")]).await;
+    queue.write(3);
+    let mut ada = queue.join("ada");
+    ada.assert_idle();
+    assert!(await_obstacle(&queue, TRACE).await.contains("sapwood group seek"));
+    assert!(queue.run("group describe workers").contains(TRACE));
+    assert!(http::get(queue.http, "/events").expect("the page").body.contains(TRACE));
+    queue.write(1);
+    assert_eq!(ada.take_offsets(9), [3]);
+    ada.decide(3..4, Verdict::Accept);
+    assert_eq!(queue.describe().await.obstacles, [""; 0]);
+    assert_eq!(queue.broker.child().output().matches("skips earlier records").count(), 1);
+}
