@@ -256,8 +256,6 @@ impl QueuePlan {
             "group.share.session.timeout.ms=6000".into(),
             "group.share.heartbeat.interval.ms=1500".into(),
             "group.share.record.lock.duration.ms=8000".into(),
-            // Lost responses count as deliveries, but no record should reach the limit.
-            "group.share.max.delivery.count.limit=25".into(),
             format!(
                 "share.coordinator.snapshot.update.records.per.snapshot={}",
                 rng.random_range(0..20)

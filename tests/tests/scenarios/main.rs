@@ -1,8 +1,10 @@
-//! The long simulations, which belong to the system tier: partial failures, links, tiers, backups and schemas (docs/internals/testing.md).
+//! The long simulations, which belong to the system tier: partial failures, links, tiers, backups, schemas and queues
+//! (docs/internals/testing.md).
 
 mod backups;
 mod links;
 mod partial;
+mod queues;
 mod registry;
 mod tiers;
 

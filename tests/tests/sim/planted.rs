@@ -78,6 +78,7 @@ fn test_of(by: By) -> &'static str {
         By::TieredFeatures => "tiered_features",
         By::Backups => "consistent_backups",
         By::Registry => "registered_schemas",
+        By::Queues => "queues_hand_out_work",
     }
 }
 
@@ -94,7 +95,8 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::Tiers
         | By::TieredFeatures
         | By::Backups
-        | By::Registry => ["--workspace", "scenarios"],
+        | By::Registry
+        | By::Queues => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

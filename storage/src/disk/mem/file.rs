@@ -67,7 +67,9 @@ impl MemFile {
             if world.fails(Fault::Read) || is_unreadable {
                 return Err(eio());
             }
-            Ok(lock(inode).content.read(into, at))
+            let read = lock(inode).content.read(into, at);
+            world.bytes_read += read as u64;
+            Ok(read)
         })
     }
 }

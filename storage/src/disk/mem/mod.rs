@@ -68,6 +68,7 @@ struct World {
     life: u64,
     /// The number of times that the page cache was emptied.
     evictions: u64,
+    bytes_read: u64,
     read_latency: Duration,
     sync_latency: Duration,
     /// The time that the device took since the last [`MemDisk::take_waited`].
@@ -118,6 +119,11 @@ impl MemDisk {
     /// Returns the number of changes so far: writes, syncs, allocations, and changes of names.
     pub fn changes(&self) -> u64 {
         self.world().tree.changes
+    }
+
+    /// Returns the number of bytes that were read so far, including those from the page cache.
+    pub fn bytes_read(&self) -> u64 {
+        self.world().bytes_read
     }
 
     /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open files and the handles of

@@ -1,11 +1,12 @@
 //! Queues: a share group skips no record, and delivers none again once its acceptance or rejection was confirmed (KIP-932). A rejected
-//! record reaches the dead letter topic. With key order, no record overtakes another one with its key.
+//! record reaches the dead letter topic. With key order, no record overtakes another one with its key. No response has more
+//! records than its request has asked for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::consumer::Record;
-use client::share::Verdict;
+use client::share::{Delivery, Verdict};
 use parking_lot::Mutex;
 use protocol::ids::TopicPartition;
 use tokio::time::Instant;
@@ -30,6 +31,16 @@ struct Entry {
 
 fn is_final(verdict: Verdict) -> bool {
     matches!(verdict, Verdict::Accept | Verdict::Reject)
+}
+
+/// Checks the size of the responses that a poll has returned.
+pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32) {
+    let request = |it: &Delivery| (it.leader, it.requested_at);
+    for response in polled.chunk_by(|one, next| request(one) == request(next)) {
+        if response.len() > asked.unsigned_abs() as usize {
+            world.broken(format!("a worker asks for {asked} records, and gets {}", response.len()));
+        }
+    }
 }
 
 impl Ledger {

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use crate::sim::check::Place;
-use crate::sim::check::queues::Ledger;
+use crate::sim::check::queues::{Ledger, check_sizes};
 use crate::sim::plan::{DEAD_LETTERS, EVENTS, QueuePlan};
 use crate::sim::topics::topic;
 use crate::sim::world::World;
@@ -36,6 +36,7 @@ pub(in crate::sim) async fn configure_queue(admin: &Admin, plan: &QueuePlan) -> 
         .try_for_each(|(_, made)| made.map(drop))?;
     let settings = [
         ("share.auto.offset.reset", "earliest".to_owned()),
+        // Lost responses count as deliveries, but no record should reach the limit.
         ("share.delivery.count.limit", "25".to_owned()),
         ("share.key.order", plan.has_key_order.to_string()),
         ("share.redelivery.backoff.ms", plan.backoff_ms.to_string()),
@@ -56,11 +57,9 @@ pub(in crate::sim) async fn work(
 ) {
     let mut rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id) + 9_000));
     for life in 0.. {
-        let options = ShareOptions {
-            records_max: rng.random_range(5..200),
-            is_exact: rng.random(),
-            ..ShareOptions::in_group(WORKERS)
-        };
+        let records_max = rng.random_range(5..200);
+        let options =
+            ShareOptions { records_max, is_exact: rng.random(), ..ShareOptions::in_group(WORKERS) };
         let mut consumer =
             ShareConsumer::new(&world.cluster(id * 1_000 + life), options, vec![topic(EVENTS)]);
         let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Place>::new()));
@@ -82,6 +81,7 @@ pub(in crate::sim) async fn work(
                 world.broken(format!("worker {id} failed: {error}"));
                 Vec::new()
             });
+            check_sizes(&world, &polled, records_max);
             for Delivery { record, requested_at, .. } in &polled {
                 ledger.deliver(&world, record, *requested_at);
                 held.lock()

@@ -9,6 +9,7 @@ mod damage;
 mod full;
 mod histories;
 mod losses;
+mod queues;
 mod registry;
 mod sickness;
 mod stage;
@@ -50,6 +51,8 @@ pub enum PartialFailure {
     Backups,
     /// Clients register and delete schemas while the brokers fail.
     Registry,
+    /// The workers of a share group fail, and an operator moves its leaders.
+    Queues,
 }
 
 impl PartialFailure {
@@ -67,6 +70,7 @@ impl PartialFailure {
             Self::TieredFeatures => tiered_features::CASES.len(),
             Self::Backups => backups::CASES.len(),
             Self::Registry => registry::CASES,
+            Self::Queues => queues::CASES,
         };
         cases as u64
     }
@@ -82,6 +86,7 @@ impl PartialFailure {
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
+            Self::Queues => "a queue hands out work as its guide promises",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
@@ -106,6 +111,7 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
             PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
             PartialFailure::Registry => Box::pin(registry::run(&mut stage, case)).await,
+            PartialFailure::Queues => Box::pin(queues::run(&mut stage, case)).await,
             PartialFailure::TieredFeatures => {
                 Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
             }

@@ -44,6 +44,8 @@ pub enum By {
     Backups,
     /// The schema registry.
     Registry,
+    /// Queues in which only workers fail.
+    Queues,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -91,6 +93,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         losses::FAULTS,
         tiers::FAULTS,
         registry::FAULTS,
+        queues::FAULTS_OF_RULES,
     ]
     .into_iter()
     .flatten()

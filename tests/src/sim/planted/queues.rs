@@ -39,3 +39,49 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "self.first_of(key).is_some()",
     },
 ];
+
+/// One fault for each rule of a queue in which only workers fail.
+pub(super) const FAULTS_OF_RULES: &[Planted] = &[
+    Planted {
+        fault: "a worker gets a whole batch, although it has asked for less (was a real bug)",
+        by: By::Queues,
+        file: "broker/engine/src/share/window/acquire.rs",
+        place: "let most = «left.min(self.settings.locks_max - self.held)»;",
+        wrong: "self.settings.locks_max - self.held",
+    },
+    Planted {
+        fault: "a partition has only one member, although others are idle (was a real bug)",
+        by: By::Queues,
+        file: "broker/engine/src/group/share/assignor.rs",
+        place: "«(members * PARTITIONS_MAX / partitions).max(2).min(members)»",
+        wrong: "members.div_ceil(partitions)",
+    },
+    Planted {
+        fault: "a load reads the finished records again (was a real bug)",
+        by: By::Queues,
+        file: "broker/engine/src/share/window/mod.rs",
+        place: "waiting.known = «next.map_or(self.end, |(range, _)| range.start)»;",
+        wrong: "waiting.known.max(shown)",
+    },
+    Planted {
+        fault: "a planned move does not wait for the locks (was a real bug)",
+        by: By::Queues,
+        file: "broker/engine/src/share/window/mod.rs",
+        place: "«!self.locks(ALL).any(is_at_work)»",
+        wrong: "true",
+    },
+    Planted {
+        fault: "the letter of a record that fits only compressed has no content (was a real bug)",
+        by: By::Queues,
+        file: "broker/server/src/queues/letter_batch.rs",
+        place: "«content.and_then(Result::ok)».map(parts)",
+        wrong: "content.and_then(Result::ok).filter(|it| len(&it.value) <= terms.batch.1)",
+    },
+    Planted {
+        fault: "the records of a session that ends have no backoff (was a real bug)",
+        by: By::Queues,
+        file: "broker/engine/src/share/window/acknowledge.rs",
+        place: "self.release(ALL, «now», |holder, _| holder == member)",
+        wrong: "Instant::default()",
+    },
+];

@@ -49,7 +49,6 @@ const SETTINGS: &[&str] = &[
     "group.share.session.timeout.ms=6000",
     "group.share.heartbeat.interval.ms=1500",
     "group.share.record.lock.duration.ms=8000",
-    "group.share.max.delivery.count.limit=25",
 ];
 
 /// A run: a cluster, its topics and their clients.

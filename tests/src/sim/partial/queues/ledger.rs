@@ -1,0 +1,301 @@
+//! The ledger: the history of each job as the clients have seen it, and the rules for it.
+//!
+//! A client knows only a period in which the broker has acted. A rule against early deliveries uses the beginning of that period, and a
+//! rule against late ones uses its end.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use client::consumer::Record;
+use client::share::Verdict;
+use protocol::batch::Header;
+use tokio::time::Instant;
+
+use super::jobs::{Job, Kind, number_in};
+use super::plan::{DELIVERIES_MAX, LOCK, Plan};
+use crate::sim::history::Event;
+use crate::sim::nemesis::FaultCounts;
+use crate::sim::world::World;
+
+/// The longest time for which a record may wait while a worker is idle.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+/// The time within which a broker learns of a verdict, of the end of a session, or of a new setting.
+const NOTICE: Duration = Duration::from_millis(700);
+
+pub(super) struct Ledger {
+    world: World,
+    plan: Plan,
+    /// The jobs, by number.
+    entries: Vec<Entry>,
+    /// The workers without a job, and the times since which they have asked for one.
+    idle: BTreeMap<u32, Instant>,
+    /// The times at which a worker ended during a fetch. Its response may have had any record that was ready.
+    lost_fetches: Vec<Instant>,
+    /// The end of the last planned move; `None` during one.
+    pub(super) moved_at: Option<Instant>,
+    /// The period in which the group named no dead letter topic.
+    pub(super) unnamed: Option<Range<Instant>>,
+    counts: FaultCounts,
+}
+
+struct Entry {
+    job: Job,
+    headers: Vec<Header>,
+    /// The previous job with its key, if the group has key order.
+    predecessor: Option<usize>,
+    /// The number of its deliveries.
+    count: i16,
+    hold: Option<Hold>,
+    /// The earliest time for its next delivery; `None` unless its last one has failed.
+    allowed_at: Option<Instant>,
+    /// The time from which it is certainly ready, apart from its key.
+    ready_at: Option<Instant>,
+    is_accepted: bool,
+    /// The period in which it was given up.
+    given_up: Option<Range<Instant>>,
+    /// The time from which it is certainly finished.
+    finished_at: Option<Instant>,
+    letter_read_at: Option<Instant>,
+}
+
+/// A delivery whose end the broker has not confirmed.
+struct Hold {
+    worker: u32,
+    /// The period in which its lock expires.
+    expiry: Range<Instant>,
+    state: Work,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Work {
+    Running,
+    /// The worker has sent a final verdict.
+    Decided,
+    /// The worker lets the lock expire.
+    Forgotten,
+}
+
+impl Ledger {
+    pub(super) fn new(world: World, plan: Plan) -> Self {
+        let (entries, idle, lost_fetches, counts) = Default::default();
+        let moved_at = Some(Instant::now());
+        Self { world, plan, entries, idle, lost_fetches, moved_at, unnamed: None, counts }
+    }
+
+    /// Counts a case for the statistics.
+    pub(super) fn count(&mut self, kind: &'static str) {
+        *self.counts.entry(kind).or_default() += 1;
+    }
+
+    pub(super) fn counts(&self) -> FaultCounts {
+        self.counts.clone()
+    }
+
+    pub(super) fn job(&self, number: usize) -> &Job {
+        &self.entries[number].job
+    }
+
+    pub(super) fn next_number(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Returns whether a worker has a job that it has not finished.
+    pub(super) fn is_any_running(&self, is_wanted: impl Fn(&Job) -> bool) -> bool {
+        let is_running = |it: &&Entry| it.hold.as_ref().is_some_and(|it| it.state == Work::Running);
+        self.entries.iter().filter(is_running).any(|it| is_wanted(&it.job))
+    }
+
+    pub(super) fn add(&mut self, job: Job, headers: Vec<Header>) {
+        let predecessor = self.entries.iter().rposition(|it| self.are_ordered(&it.job, &job));
+        self.entries.push(Entry {
+            job,
+            headers,
+            predecessor,
+            count: 0,
+            hold: None,
+            allowed_at: Some(Instant::now()),
+            ready_at: None,
+            is_accepted: false,
+            given_up: None,
+            finished_at: None,
+            letter_read_at: None,
+        });
+    }
+
+    pub(super) fn confirm_write(&mut self, number: usize) {
+        let entry = &mut self.entries[number];
+        if entry.count == 0 {
+            entry.ready_at = Some(Instant::now() + entry.job.delay.unwrap_or_default());
+        }
+    }
+
+    pub(super) fn set_idle(&mut self, worker: u32, is_idle: bool) {
+        if is_idle {
+            self.idle.entry(worker).or_insert_with(Instant::now);
+        } else {
+            self.idle.remove(&worker);
+        }
+    }
+
+    /// Notes the delivery with this count, and checks the fourth and the sixth rule.
+    pub(super) fn deliver(&mut self, worker: u32, number: usize, count: i16, asked_at: Instant) {
+        let (now, entry) = (Instant::now(), &self.entries[number]);
+        let what = format!("worker {worker} gets job {number} of {} ({count})", entry.job.of);
+        self.world.note(Event::Struck(what.clone()));
+        match entry.allowed_at {
+            None => self.world.broken(format!("{what} again, although no worker has failed")),
+            Some(at) if now < at => self.world.broken(format!("{what} {:?} early", at - now)),
+            Some(_) => {}
+        }
+        if self.is_any_running(|other| self.are_ordered(other, &entry.job)) {
+            self.world.broken(format!("{what}, while a job with its key runs"));
+        }
+        let entry = &mut self.entries[number];
+        let expiry = asked_at + LOCK..now + LOCK;
+        entry.hold = Some(Hold { worker, expiry, state: Work::Running });
+        (entry.count, entry.allowed_at, entry.ready_at) = (count, None, None);
+        (entry.is_accepted, entry.given_up, entry.finished_at) = (false, None, None);
+    }
+
+    /// Notes a verdict that is being sent.
+    pub(super) fn decide(&mut self, number: usize, verdict: Verdict) {
+        let entry = &mut self.entries[number];
+        entry.hold.iter_mut().for_each(|hold| hold.state = Work::Decided);
+        match verdict {
+            Verdict::Accept => entry.is_accepted = true,
+            Verdict::Reject => entry.given_up = Some(soon()),
+            _ => {
+                entry.hold = None;
+                self.fail(number, soon(), "backoff after a release");
+            }
+        }
+    }
+
+    /// Notes that the broker has stored a final verdict.
+    pub(super) fn confirm(&mut self, number: usize) {
+        let entry = &mut self.entries[number];
+        entry.hold = None;
+        if entry.is_accepted || !self.plan.has_letters {
+            entry.finished_at = Some(Instant::now());
+        }
+    }
+
+    /// Notes that a worker lets a lock expire.
+    pub(super) fn forget(&mut self, number: usize) {
+        let Some(hold) = &mut self.entries[number].hold else { return };
+        hold.state = Work::Forgotten;
+        let expiry = hold.expiry.clone();
+        self.fail(number, expiry, "backoff after an expired lock");
+    }
+
+    /// Notes the end of a worker and its sessions. `kind` names the backoffs that begin.
+    pub(super) fn end(&mut self, worker: u32, is_fetching: bool, kind: &'static str) {
+        let now = Instant::now();
+        self.idle.remove(&worker);
+        self.lost_fetches.extend(is_fetching.then_some(now));
+        for number in 0..self.entries.len() {
+            let entry = &mut self.entries[number];
+            let Some(hold) = entry.hold.take_if(|hold| hold.worker == worker) else { continue };
+            match hold.state {
+                // The verdict may not have arrived.
+                Work::Decided => {
+                    entry.allowed_at = Some(now + self.plan.backoff(entry.count));
+                    entry.given_up = None;
+                }
+                Work::Forgotten if hold.expiry.start <= now => {}
+                Work::Running | Work::Forgotten => self.fail(number, soon(), kind),
+            }
+        }
+    }
+
+    /// Checks the second rule.
+    pub(super) fn check_waiting(&self) {
+        let is_long_ago = |since: Instant| since + WAIT_MAX < Instant::now();
+        let Some((worker, _)) = self.idle.iter().find(|(_, since)| is_long_ago(**since)) else {
+            return;
+        };
+        let waits = |entry: &Entry| self.deliverable_at(entry).is_some_and(is_long_ago);
+        if let Some(number) = self.entries.iter().position(waits) {
+            let of = &self.job(number).of;
+            self.world.broken(format!("job {number} of {of} waits while worker {worker} is idle"));
+        }
+    }
+
+    /// Notes a dead letter, and checks its content.
+    pub(super) fn read_letter(&mut self, letter: &Record) {
+        let Some(entry) = number_in(&letter.headers).map(|number| &mut self.entries[number]) else {
+            return self.world.broken(format!("a dead letter has no content: {letter:?}"));
+        };
+        let has_value = letter.value.as_ref() == Some(&entry.job.value);
+        if !has_value || letter.key != entry.job.key || !letter.headers.starts_with(&entry.headers)
+        {
+            self.world.broken(format!("a dead letter has another content: {:?}", letter.headers));
+        }
+        (entry.ready_at, entry.finished_at) = (None, Some(Instant::now()));
+        entry.letter_read_at = entry.finished_at;
+        let kind = if entry.job.kind == Kind::Bulky { "bulky letter" } else { "letter" };
+        self.count(kind);
+    }
+
+    /// Checks that each finished job was accepted or has a dead letter, unless it may have been given up while no topic was named.
+    pub(super) fn check_outcomes(&mut self) {
+        let unnamed = self.unnamed.clone().map(|it| it.start..it.end + NOTICE);
+        let mut waited = 0;
+        for (number, entry) in self.entries.iter().enumerate().filter(|(_, it)| !it.is_accepted) {
+            let needs_letter = match (&unnamed, &entry.given_up) {
+                (Some(unnamed), Some(at)) => at.end < unnamed.start || unnamed.end < at.start,
+                (Some(_), None) => false,
+                (None, _) => self.plan.has_letters && entry.job.kind != Kind::Easy,
+            };
+            if needs_letter && entry.letter_read_at.is_none() {
+                self.world.broken(format!("job {number} of {} has no dead letter", entry.job.of));
+            }
+            if let (Some(unnamed), Some(at)) = (&unnamed, &entry.given_up) {
+                let is_late = entry.letter_read_at > Some(unnamed.start);
+                waited += u32::from(at.end < unnamed.start && is_late);
+            }
+        }
+        self.counts.insert("letter that waited for a name", waited);
+    }
+
+    /// Notes that a delivery fails within a period.
+    fn fail(&mut self, number: usize, period: Range<Instant>, kind: &'static str) {
+        let entry = &mut self.entries[number];
+        let backoff = self.plan.backoff(entry.count);
+        if entry.count >= DELIVERIES_MAX {
+            entry.finished_at = (!self.plan.has_letters).then_some(period.end);
+            entry.given_up = Some(period);
+            return self.count("last delivery");
+        }
+        entry.allowed_at = Some(period.start + backoff);
+        entry.ready_at = Some(period.end + backoff);
+        if !backoff.is_zero() {
+            self.count(kind);
+        }
+    }
+
+    /// Returns the time from which the broker certainly can deliver a job.
+    fn deliverable_at(&self, entry: &Entry) -> Option<Instant> {
+        let (mut at, mut count) = (entry.ready_at?, entry.count);
+        if let Some(predecessor) = entry.predecessor {
+            at = at.max(self.entries[predecessor].finished_at?);
+        }
+        let ready_at = at;
+        for lost in self.lost_fetches.iter().filter(|lost| ready_at <= **lost + 2 * NOTICE) {
+            count += 1;
+            at = at.max(*lost + NOTICE + self.plan.backoff(count));
+        }
+        // A new leader starts the backoff again.
+        (count < DELIVERIES_MAX).then_some(at.max(self.moved_at? + self.plan.backoff(count)))
+    }
+
+    fn are_ordered(&self, one: &Job, other: &Job) -> bool {
+        self.plan.has_key_order && one.key.is_some() && one.key == other.key && one.of == other.of
+    }
+}
+
+/// Returns the period in which the broker learns of an event that happens now.
+fn soon() -> Range<Instant> {
+    Instant::now()..Instant::now() + NOTICE
+}

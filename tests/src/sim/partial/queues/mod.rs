@@ -1,0 +1,146 @@
+//! A queue hands out work as its guide promises, while nobody fails except workers (docs/guides/queues.md).
+//!
+//! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [ledger] checks these rules, except for the third ([reload]):
+//!
+//! 1. A worker never gets more records than it has asked for.
+//! 2. No record waits while a worker is idle.
+//! 3. A load costs in proportion to the unfinished records.
+//! 4. A key has one worker at a time, and a job runs again only after its worker has failed.
+//! 5. A dead letter has the content of its record.
+//! 6. The backoff applies to every failure.
+
+mod jobs;
+mod ledger;
+mod membership;
+mod operator;
+mod plan;
+mod reload;
+mod session;
+mod worker;
+
+use std::cell::{Cell, RefCell, RefMut};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use client::admin::Admin;
+use client::consumer::{Consumer, ConsumerOptions};
+use client::offsets::OffsetAt;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep};
+
+use self::ledger::Ledger;
+use self::plan::{GROUP, LETTERS, Plan};
+use super::stage::Stage;
+use crate::sim::shape::Role::Both;
+use crate::sim::topics::partitions_of;
+use crate::sim::world::World;
+
+pub(super) const CASES: usize = 6;
+
+const SETTINGS: &[&str] =
+    &["group.share.min.record.lock.duration.ms=1000", "auto.leader.rebalance.enable=false"];
+
+/// The time limit for the jobs that are left after the last one was written.
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The state that the clients of a run share.
+struct Queue {
+    world: World,
+    plan: Plan,
+    admin: Admin,
+    ledger: RefCell<Ledger>,
+    /// True once the workers no longer end by themselves.
+    is_calm: Cell<bool>,
+    /// Makes all workers restart.
+    restart: Notify,
+}
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let plan = Plan::draw(&mut stage.rng, case);
+    stage.start(plan, (&vec![Both; plan.brokers], 1), SETTINGS).await?;
+    let queue = Queue {
+        world: stage.world.clone(),
+        plan,
+        admin: stage.admin(),
+        ledger: RefCell::new(Ledger::new(stage.world.clone(), plan)),
+        is_calm: Cell::new(false),
+        restart: Notify::new(),
+    };
+    plan.create(&queue.admin).await?;
+    let workers = (0..plan.workers).map(|number| worker::work(&queue, number));
+    let mut workers: FuturesUnordered<_> = workers.collect();
+    tokio::select! {
+        biased;
+        failed = Box::pin(queue.watch()) => failed?,
+        failed = Box::pin(queue.read_letters()) => failed?,
+        ended = Box::pin(direct(stage, &queue)) => ended?,
+        _ = workers.next() => unreachable!("the workers work until they are dropped"),
+    }
+    stage.fault_counts.extend(queue.ledger().counts());
+    Ok(())
+}
+
+async fn direct(stage: &mut Stage, queue: &Queue) -> Result<()> {
+    tokio::try_join!(
+        biased;
+        Box::pin(jobs::write_all(queue)),
+        Box::pin(operator::move_leaders(stage, queue)),
+        Box::pin(operator::unset_letters(queue)),
+    )?;
+    queue.is_calm.set(true);
+    queue.drain().await?;
+    if queue.plan.has_delays {
+        Box::pin(reload::check(stage, queue)).await?;
+    }
+    sleep(Duration::from_secs(1)).await;
+    queue.ledger().check_outcomes();
+    Ok(())
+}
+
+impl Queue {
+    fn ledger(&self) -> RefMut<'_, Ledger> {
+        self.ledger.borrow_mut()
+    }
+
+    fn rng(&self, client: u32) -> SmallRng {
+        SmallRng::seed_from_u64(self.world.seed_of(u64::from(client) + 9_000))
+    }
+
+    /// Looks for records that wait, until any rule is broken.
+    async fn watch(&self) -> Result<()> {
+        loop {
+            sleep(Duration::from_millis(200)).await;
+            self.ledger().check_waiting();
+            ensure!(!self.world.history.has_broken(), "the run ends early");
+        }
+    }
+
+    async fn read_letters(&self) -> Result<()> {
+        let options = ConsumerOptions { reset: Some(OffsetAt::Start), ..Default::default() };
+        let mut consumer = Consumer::new(self.world.cluster(1), options);
+        consumer.assign(partitions_of(LETTERS, 1));
+        loop {
+            for letter in consumer.poll(Duration::from_secs(5)).await? {
+                self.ledger().read_letter(&letter);
+            }
+        }
+    }
+
+    /// Waits until only the job that is due tomorrow is unfinished.
+    async fn drain(&self) -> Result<()> {
+        let limit = Instant::now() + BACKLOG_TIMEOUT;
+        loop {
+            sleep(Duration::from_secs(1)).await;
+            let offsets = self.admin.share_offsets(GROUP).await?;
+            let lag: Option<i64> = offsets.values().map(|it| it.lag).sum();
+            if lag == Some(self.plan.has_delays.into()) {
+                return Ok(());
+            }
+            ensure!(Instant::now() < limit, "the jobs are never finished: {offsets:?}");
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! The share session of a worker with one broker.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::connection::Connection;
+use client::share::Verdict;
+use client::{Address, ClusterOptions};
+use protocol::StrBytes;
+use protocol::batch::batches;
+use protocol::fields::text;
+use protocol::ids::NodeId;
+use protocol::messages::share::*;
+use protocol::messages::share_fetch_response::PartitionData as Fetched;
+use uuid::Uuid;
+
+use super::jobs::number_in;
+use super::plan::GROUP;
+use crate::sim::world::{PORT, World};
+
+/// The pause after a failure.
+pub(super) const RETRY: Duration = Duration::from_millis(100);
+/// The default of `fetch.max.wait.ms`.
+const FETCH_WAIT_MS: i32 = 500;
+/// The epochs of the requests that open and end a session.
+const OPEN: i32 = 0;
+const CLOSE: i32 = -1;
+
+/// A partition, as the requests of share groups name it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    pub(super) topic: Uuid,
+    pub(super) index: i32,
+}
+
+/// A record that is locked for the worker.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Lease {
+    pub(super) job: usize,
+    pub(super) count: i16,
+    pub(super) broker: NodeId,
+    pub(super) place: Place,
+    offset: i64,
+}
+
+/// The wishes of a worker in each fetch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Appetite {
+    pub(super) records: i32,
+    pub(super) is_exact: bool,
+}
+
+/// The content of a response.
+#[derive(Default)]
+pub(super) struct Answer {
+    pub(super) leases: Vec<Lease>,
+    /// The partitions whose verdicts are stored.
+    pub(super) stored: Vec<Place>,
+}
+
+pub(super) struct Session {
+    pub(super) broker: NodeId,
+    /// True while a fetch is in flight.
+    pub(super) is_fetching: bool,
+    address: Address,
+    member: StrBytes,
+    connection: Option<Connection>,
+    /// The epoch of the next request.
+    epoch: i32,
+    /// The partitions that the broker fetches.
+    places: Vec<Place>,
+}
+
+impl Place {
+    pub(super) fn all_of(topics: &[TopicPartitions]) -> Vec<Self> {
+        let places = topics.iter().flat_map(|it| {
+            it.partitions.iter().map(|index| Self { topic: it.topic_id, index: *index })
+        });
+        places.collect()
+    }
+}
+
+impl Session {
+    pub(super) fn new(world: &World, broker: NodeId, member: StrBytes) -> Self {
+        let (address, places) = (Address::new(world.host(broker), PORT), Vec::new());
+        Self { broker, is_fetching: false, address, member, connection: None, epoch: OPEN, places }
+    }
+
+    /// Sends verdicts, and fetches from the wanted partitions if there are any. A failure ends the session.
+    pub(super) async fn exchange(
+        &mut self,
+        options: &ClusterOptions,
+        verdicts: &[(Lease, Verdict)],
+        (wanted, appetite): (Vec<Place>, Appetite),
+    ) -> Result<Answer> {
+        let connection = match self.connection.clone() {
+            Some(connection) => connection,
+            None => {
+                let connector = &*options.platform.connector;
+                Connection::connect(connector, &self.address, &options.connection).await?
+            }
+        };
+        self.connection = Some(connection.clone());
+        self.is_fetching = !wanted.is_empty();
+        let answer = match self.is_fetching {
+            true => self.fetch(&connection, verdicts, wanted, appetite).await,
+            false => self.acknowledge(&connection, verdicts).await,
+        };
+        (self.is_fetching, self.epoch) = (false, self.epoch + 1);
+        if answer.is_err() {
+            (self.connection, self.epoch, self.places) = (None, OPEN, Vec::new());
+        }
+        answer
+    }
+
+    /// Ends the session with a request, which releases its records.
+    pub(super) async fn close(mut self) {
+        self.epoch = CLOSE;
+        if let Some(connection) = &self.connection {
+            drop(self.acknowledge(connection, &[]).await);
+        }
+    }
+
+    async fn fetch(
+        &mut self,
+        connection: &Connection,
+        verdicts: &[(Lease, Verdict)],
+        wanted: Vec<Place>,
+        appetite: Appetite,
+    ) -> Result<Answer> {
+        let known = std::mem::replace(&mut self.places, wanted);
+        let added = self.places.iter().filter(|place| !known.contains(place));
+        let named = known.iter().chain(verdicts.iter().map(|(lease, _)| &lease.place));
+        let forget =
+            |it: &Place| TopicPartitions { topic_id: it.topic, partitions: vec![it.index] };
+        let forgotten = named.filter(|place| !self.places.contains(place)).map(forget);
+        let request = ShareFetchRequest {
+            group_id: Some(text(GROUP)),
+            member_id: Some(self.member.clone()),
+            share_session_epoch: self.epoch,
+            max_wait_ms: FETCH_WAIT_MS,
+            min_bytes: 1,
+            max_bytes: 50 << 20,
+            max_records: appetite.records,
+            batch_size: appetite.records,
+            share_acquire_mode: appetite.is_exact.into(),
+            is_renew_ack: false,
+            topics: by_topic(added.copied(), verdicts),
+            forgotten_topics_data: forgotten.collect(),
+        };
+        let response = connection.call(&request).await?;
+        ensure!(response.error_code == 0, "the fetch fails with {}", response.error_code);
+        let mut answer = Answer::default();
+        for topic in response.responses {
+            for fetched in topic.partitions {
+                let place = Place { topic: topic.topic_id, index: fetched.partition_index };
+                answer.stored.extend((fetched.acknowledge_error_code == 0).then_some(place));
+                answer.leases.extend(self.leases(place, &fetched).expect("the jobs are intact"));
+            }
+        }
+        Ok(answer)
+    }
+
+    async fn acknowledge(
+        &self,
+        connection: &Connection,
+        verdicts: &[(Lease, Verdict)],
+    ) -> Result<Answer> {
+        let request = ShareAcknowledgeRequest {
+            group_id: Some(text(GROUP)),
+            member_id: Some(self.member.clone()),
+            share_session_epoch: self.epoch,
+            is_renew_ack: false,
+            topics: by_topic([].into_iter(), verdicts),
+        };
+        let response = connection.call(&request).await?;
+        ensure!(response.error_code == 0, "the verdicts fail with {}", response.error_code);
+        let stored = response.responses.iter().flat_map(|topic| {
+            let stored = topic.partitions.iter().filter(|it| it.error_code == 0);
+            stored.map(|it| Place { topic: topic.topic_id, index: it.partition_index })
+        });
+        Ok(Answer { leases: Vec::new(), stored: stored.collect() })
+    }
+
+    fn leases(&self, place: Place, fetched: &Fetched) -> Result<Vec<Lease>> {
+        let mut jobs = BTreeMap::new();
+        for batch in batches(fetched.records.clone().unwrap_or_default()) {
+            for record in batch?.records()? {
+                let record = record?;
+                jobs.extend(number_in(&record.headers).map(|job| (record.offset.get(), job)));
+            }
+        }
+        let acquired = fetched.acquired_records.iter().flat_map(|it| {
+            (it.first_offset..=it.last_offset).map(|offset| (offset, it.delivery_count))
+        });
+        let lease = |(offset, count)| {
+            let job = *jobs.get(&offset).context("an acquired record is missing")?;
+            Ok(Lease { job, count, broker: self.broker, place, offset })
+        };
+        acquired.map(lease).collect()
+    }
+}
+
+/// Names the added partitions, and those with verdicts.
+fn by_topic(
+    added: impl Iterator<Item = Place>,
+    verdicts: &[(Lease, Verdict)],
+) -> Vec<AcknowledgeTopic> {
+    let mut named: BTreeMap<_, _> = added.map(|place| (place, Vec::new())).collect();
+    for (lease, verdict) in verdicts {
+        named.entry(lease.place).or_default().push(AcknowledgementBatch {
+            first_offset: lease.offset,
+            last_offset: lease.offset,
+            acknowledge_types: vec![*verdict as i8],
+        });
+    }
+    let mut topics = BTreeMap::<_, Vec<_>>::new();
+    for (Place { topic, index: partition_index }, mut acknowledgement_batches) in named {
+        acknowledgement_batches.sort_by_key(|batch| batch.first_offset);
+        let partition = AcknowledgePartition { partition_index, acknowledgement_batches };
+        topics.entry(topic).or_default().push(partition);
+    }
+    let topic = |(topic_id, partitions)| AcknowledgeTopic { topic_id, partitions };
+    topics.into_iter().map(topic).collect()
+}

@@ -1,0 +1,48 @@
+//! Queues whose workers fail, and whose leaders move as planned.
+
+use sapwood_tests::sim::PartialFailure::Queues;
+use sapwood_tests::sim::Scale::Partial;
+use sapwood_tests::sim::{assert_repeatable, judge};
+
+/// The cases without which a rule would hold by default.
+const CASES: [&str; 15] = [
+    "full response",
+    "load by a new leader",
+    "load for new workers",
+    "election during a job",
+    "reassignment during a job",
+    "removal of a follower during a job",
+    "restart during a job",
+    "letter",
+    "bulky letter",
+    "letter that waited for a name",
+    "last delivery",
+    "backoff after a release",
+    "backoff after an expired lock",
+    "backoff after a kill",
+    "backoff after a close",
+];
+
+/// Runs the first seeds, and checks that each case occurs at least this often.
+fn judge_first(seeds: u64, least: u32) {
+    let Some(counts) = judge("queues_hand_out_work", &(0..seeds), Partial(Queues)) else { return };
+    for case in CASES {
+        assert!(counts.get(case) >= Some(&least), "{case} is too rare: {counts:?}");
+    }
+}
+
+#[test]
+fn queues_hand_out_work() {
+    judge_first(18, 1);
+}
+
+#[test]
+fn a_seed_with_a_queue_gives_the_same_run_each_time() {
+    (1..4).for_each(|seed| assert_repeatable(seed, Partial(Queues)));
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn five_thousand_seeds_pass_with_a_queue() {
+    judge_first(5_000, 200);
+}
