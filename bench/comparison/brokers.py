@@ -77,11 +77,14 @@ class Broker:
 
     def await_answer(self):
         end = time.monotonic() + 120
-        while not wire.serves(self.port):
+        while not self.serves():
             self.check_alive()
             if time.monotonic() > end:
                 sys.exit(f"{self.name} does not respond:\n{self.said()}")
             time.sleep(0.1)
+
+    def serves(self):
+        return wire.serves(self.port)
 
     def await_leaders(self, count=0):
         """Waits until the broker responds and `count` partitions have a leader. Polls every millisecond."""
@@ -206,4 +209,44 @@ class Null(Broker):
         os.truncate(self.directory / "batches", 0)
 
 
-BROKERS = {kind.name: kind for kind in (Sapwood, Earlier, Kafka, Null)}
+class RabbitMq(Broker):
+    """One node of RabbitMQ, with its defaults. It has its own port mapper, which Erlang would otherwise leave behind as a daemon."""
+
+    name = "rabbitmq"
+    mapper = None
+
+    def start(self):
+        erlang, mapper_port = programs.rabbitmq() / "erlang", str(free_port())
+        self.mapper = subprocess.Popen([erlang / "bin" / "epmd", "-address", "127.0.0.1", "-port", mapper_port])
+        self.wrapper = ["env", f"PATH={erlang / 'bin'}:{os.environ['PATH']}", f"ERL_ROOTDIR={erlang}", f"ERL_EPMD_PORT={mapper_port}"]
+        return super().start()
+
+    def prepare(self):
+        (self.directory / "rabbitmq.conf").write_text(f"listeners.tcp.1 = {self.address}\n")
+        files = {"CONFIG_FILE": "rabbitmq.conf", "CONF_ENV_FILE": "env", "ENABLED_PLUGINS_FILE": "plugins", "MNESIA_BASE": "data"}
+        settings = {key: self.directory / name for key, name in files.items()} | {
+            "ADVANCED_CONFIG_FILE": self.directory / "advanced.config",
+            "LOG_BASE": self.directory,
+            "LOGS": "-",
+            "NODENAME": "bench@localhost",
+            "DIST_PORT": free_port(),
+            "SERVER_ADDITIONAL_ERL_ARGS": "-start_epmd false -noinput -kernel inet_dist_use_interface {127,0,0,1}",
+            # The script then replaces itself with Erlang, so that signals reach the broker.
+            "ALLOW_INPUT": "true",
+        }
+        variables = [f"RABBITMQ_{key}={value}" for key, value in settings.items()]
+        return [f"HOME={self.directory}", *variables, programs.rabbitmq_home() / "sbin" / "rabbitmq-server"]
+
+    def serves(self):
+        with contextlib.suppress(ConnectionError), wire.connect(self.port):
+            return True
+        return False
+
+    def stop(self):
+        super().stop()
+        if self.mapper:
+            self.mapper.kill()
+            self.mapper.wait()
+
+
+BROKERS = {kind.name: kind for kind in (Sapwood, Earlier, Kafka, Null, RabbitMq)}

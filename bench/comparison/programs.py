@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import importlib
 import json
 import os
 import pathlib
@@ -15,6 +16,9 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 KAFKA = "4.4.0"
 CLIENT = "confluent-kafka==2.16.1"
+PIKA = "pika==1.3.2"
+SPRING = "4.2.0"
+PYTHON = TARGET / "bench" / "python"
 
 
 def run(*command, **options):
@@ -73,17 +77,22 @@ def kafka_jars():
     if not any(jars.glob(f"kafka_2.13-{KAFKA}.jar")):
         names = [("org.apache.kafka", "kafka_2.13", KAFKA), ("org.apache.kafka", "kafka-tools", KAFKA)]
         names += [("org.apache.logging.log4j", name, "2.25.4") for name in ("log4j-slf4j-impl", "log4j-core")]
-        parts = "".join(
-            f"<dependency><groupId>{g}</groupId><artifactId>{a}</artifactId><version>{v}</version></dependency>"
-            for g, a, v in names
-        )
-        jars.mkdir(parents=True, exist_ok=True)
-        (jars / "pom.xml").write_text(
-            "<project><modelVersion>4.0.0</modelVersion><groupId>sapwood.bench</groupId><artifactId>kafka</artifactId>"
-            f"<version>1</version><dependencies>{parts}</dependencies></project>"
-        )
-        run("mvn", "-B", "-q", "-f", jars / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={jars}")
+        download_jars(jars, names)
     return jars
+
+
+def download_jars(jars, names):
+    """Downloads these artifacts and their dependencies into a directory."""
+    parts = "".join(
+        f"<dependency><groupId>{g}</groupId><artifactId>{a}</artifactId><version>{v}</version></dependency>"
+        for g, a, v in names
+    )
+    jars.mkdir(parents=True, exist_ok=True)
+    (jars / "pom.xml").write_text(
+        "<project><modelVersion>4.0.0</modelVersion><groupId>sapwood.bench</groupId><artifactId>kafka</artifactId>"
+        f"<version>1</version><dependencies>{parts}</dependencies></project>"
+    )
+    run("mvn", "-B", "-q", "-f", jars / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={jars}")
 
 
 def java(*words):
@@ -91,14 +100,63 @@ def java(*words):
     return ["java", "-cp", f"{kafka_jars()}/*", *words]
 
 
+def install_python(module, package):
+    """Makes a module available to this process. Installs its package in cargo's target directory if necessary."""
+    if not (PYTHON / module).exists():
+        run(sys.executable, "-m", "pip", "install", "--quiet", "--target", PYTHON, package)
+        importlib.invalidate_caches()
+    if str(PYTHON) not in sys.path:
+        sys.path.insert(0, str(PYTHON))
+
+
 def confluent_kafka():
-    """Imports librdkafka's Python binding. Installs it in cargo's target directory if necessary."""
-    place = TARGET / "bench" / "python"
-    if not (place / "confluent_kafka").exists():
-        run(sys.executable, "-m", "pip", "install", "--quiet", "--target", place, CLIENT)
-    if str(place) not in sys.path:
-        sys.path.insert(0, str(place))
+    """Imports librdkafka's Python binding."""
+    install_python("confluent_kafka", CLIENT)
     import confluent_kafka
     import confluent_kafka.admin
 
     return confluent_kafka
+
+
+def pika():
+    """Imports RabbitMQ's Python client."""
+    install_python("pika", PIKA)
+    import pika
+
+    return pika
+
+
+@functools.cache
+def job_worker(client):
+    """Returns the command line of the tests' job worker with `Spring`, or with a Python client that this process has imported."""
+    peers, jars = ROOT / "tests" / "peers", TARGET / "bench" / f"spring-{SPRING}"
+    if client != "Spring":
+        return ["env", f"PYTHONPATH={PYTHON}", sys.executable, peers / "python" / "job_worker.py"]
+    if not any(jars.glob("spring-kafka-*.jar")):
+        download_jars(jars, [("org.springframework.kafka", "spring-kafka", SPRING), ("org.slf4j", "slf4j-simple", "1.7.36")])
+    run("javac", "-cp", f"{jars}/*", "-d", jars, peers / "spring" / "JobWorker.java")
+    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}:{jars}/*", "JobWorker"]
+
+
+def rabbitmq():
+    """Unpacks Debian's RabbitMQ and Erlang, which starts no service, and returns their `usr/lib`."""
+    root = TARGET / "bench" / "rabbitmq"
+    if not (root / "usr" / "lib" / "rabbitmq").exists():
+        root.mkdir(parents=True, exist_ok=True)
+        parts = "base asn1 crypto eldap inets mnesia os-mon parsetools public-key runtime-tools ssl syntax-tools tools xmerl".split()
+        # When run as root, apt would download as a user that cannot write to this directory.
+        download = ["apt-get", "download", "-o", "APT::Sandbox::User=root", "rabbitmq-server", *(f"erlang-{part}" for part in parts)]
+        if subprocess.run(download, cwd=root, capture_output=True).returncode != 0:
+            run("apt-get", "update")  # A new machine has no package lists yet.
+            run(*download, cwd=root)
+        for package in sorted(root.glob("*.deb")):
+            run("dpkg", "-x", package, root)
+        # Erlang's start script has its installed path built in.
+        script = root / "usr" / "lib" / "erlang" / "bin" / "erl"
+        script.write_text(script.read_text().replace("=/usr/lib/erlang", '="$ERL_ROOTDIR"'))
+    return root / "usr" / "lib"
+
+
+def rabbitmq_home():
+    """Returns the directory of RabbitMQ's release, whose name ends with the version."""
+    return next(rabbitmq().glob("rabbitmq/lib/rabbitmq_server-*"))

@@ -8,7 +8,7 @@ from statistics import median
 
 from . import machine
 from .options import given
-from .programs import KAFKA, ROOT, run
+from .programs import KAFKA, ROOT, rabbitmq_home, run
 from .warm_up import still_cold
 
 
@@ -44,7 +44,8 @@ def origin():
     commit = described.stdout.strip() or "unknown"
     source = f"A binary given by `--program`, with the suite of commit {commit}" if given.program else f"Commit {commit}"
     kafka = f", Apache Kafka {KAFKA}, {run('java', '-version').splitlines()[0]}" if "kafka" in given.brokers else ""
-    return f"{source}, {datetime.date.today()}; {machine.description()}{kafka}"
+    rabbitmq = f", RabbitMQ {rabbitmq_home().name.split('-')[-1]}" if "rabbitmq" in given.brokers else ""
+    return f"{source}, {datetime.date.today()}; {machine.description()}{kafka}{rabbitmq}"
 
 
 def shown(value):

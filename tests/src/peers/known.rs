@@ -22,6 +22,17 @@ impl Peer {
         Self::python("confluent-kafka", "share_worker.py", &[CONFLUENT_KAFKA])
     }
 
+    /// Workers that ask for one job at a time, with librdkafka's Python client.
+    pub fn python_job_worker() -> Result<Self> {
+        Self::python("confluent-kafka", "job_worker.py", &[CONFLUENT_KAFKA])
+    }
+
+    /// Workers that ask for one job at a time, with Spring Kafka.
+    pub fn spring_job_worker() -> Result<Self> {
+        let jars = maven("spring", &["org.springframework.kafka:spring-kafka:4.2.0", JAVA_LOGGER])?;
+        Self::jvm("spring", "spring", "JobWorker", &jars)
+    }
+
     /// Runs the program `class` of `tests/peers/groups` with this version of Kafka Streams, which includes the Java client.
     pub fn with_streams(version: &str, class: &str) -> Result<Self> {
         let name = &format!("streams-service-{version}");

@@ -2,6 +2,7 @@
 //!
 //! The tests check order, and that nothing is early. They only print how fast the clients were.
 
+mod jobs;
 mod stage;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,21 +1,17 @@
-"""Share groups with 1, 10 and 100 members on one partition.
-
-Both brokers run with their defaults, and with the same clients. A part needs 4 GB of disk space, and `limited_disk` requires root.
-"""
+"""Backlogs that share groups of 1, 10 and 100 members drain from one partition."""
 
 import re
 import subprocess
 import sys
 import time
 
-from ..cgroups import LimitedDisk
-from ..loads import bench, command
-from ..machine import await_calm_disk
-from ..options import fixed, given
-from ..programs import background, java, run
-from ..warm_up import warm_up
+from ...cgroups import LimitedDisk
+from ...loads import bench, command
+from ...machine import await_calm_disk
+from ...options import fixed, given
+from ...programs import background, java, run
+from ...warm_up import warm_up
 
-BROKERS = ["sapwood", "kafka"]
 SIZE = 100
 # The backlog must outlast each run, so --scale does not change it.
 BACKLOG = 30_000_000
@@ -95,10 +91,3 @@ def limited_disk(trial):
     trial.cleanup.callback(broker.kill)
     disk.limit(broker)
     return flat_out(broker, "limited disk, ")
-
-
-PARTS = {
-    "flat_out": lambda trial: flat_out(trial.broker().start()),
-    "working": lambda trial: working(trial.broker().start()),
-    "limited_disk": limited_disk,
-}
