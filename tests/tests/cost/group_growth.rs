@@ -149,8 +149,9 @@ fn allocated_by(work: impl FnOnce()) -> isize {
     heap::allocated_by_this_thread() - before
 }
 
-/// Forms a group with two partitions for each member. Returns it, and the bytes that this has allocated.
-fn form(join: Join, members: u64) -> (Host, isize) {
+/// Forms a group with two partitions for each member. Returns it, and the bytes that this has allocated. Each member must
+/// end with `owned` partitions.
+fn form(join: Join, members: u64, owned: usize) -> (Host, isize) {
     let mut host = Host::new(2 * members);
     let bytes = allocated_by(|| {
         for _ in 0..3 {
@@ -158,7 +159,7 @@ fn form(join: Join, members: u64) -> (Host, isize) {
             host.wait(Duration::from_secs(1));
         }
     });
-    assert_eq!(host.shares(), vec![2; members as usize]);
+    assert_eq!(host.shares(), vec![owned; members as usize]);
     host.coordinator.check().expect("the invariants hold");
     (host, bytes)
 }
@@ -167,9 +168,11 @@ fn form(join: Join, members: u64) -> (Host, isize) {
 fn forming_a_group_costs_the_same_for_each_member() {
     let _shared = PROCESS.read();
     for (kind, join) in TYPES {
-        let [small, large] = [64, 1_024].map(|members| form(join, members).1);
+        // The members of a share group get all partitions up to 256, so both of its sizes must reach that.
+        let (sizes, owned) = if kind == "share" { ([128, 2_048], 256) } else { ([64, 1_024], 2) };
+        let [small, large] = sizes.map(|members| form(join, members, owned).1);
         // The exponent is at most 1.15.
-        assert!(large <= 24 * small, "{kind}: {small} bytes for 64 members, {large} for 1,024");
+        assert!(large <= 24 * small, "{kind}: {small} and {large} bytes for {sizes:?} members");
     }
 }
 
@@ -177,7 +180,7 @@ fn forming_a_group_costs_the_same_for_each_member() {
 fn a_departure_does_not_copy_the_group() {
     let _shared = PROCESS.read();
     let [small, large] = [64, 1_024].map(|members| {
-        let (mut host, _) = form(consumer, members);
+        let (mut host, _) = form(consumer, members, 2);
         let leave = ConsumerHeartbeat { epoch: -1, ..host.consumer_join(0) };
         allocated_by(|| drop(host.call(leave.into())))
     });
