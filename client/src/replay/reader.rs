@@ -24,7 +24,7 @@ pub(super) struct Reader {
 pub(super) enum Read {
     /// The first record at or after the offset.
     Record(Record),
-    /// There is no committed record from the offset up to this one.
+    /// The log has no committed record between the requested offset and this one.
     Gap(Offset),
     /// The offset is outside the log, or behind an open transaction.
     Absent,

@@ -6,7 +6,7 @@
 //! 1. A broker reports the partitions in which it serves share groups, before it delivers a record. Reports are soft state.
 //! 2. A preferred election, or the end of a reassignment, asks [`must_wait`]. The move then becomes a plan.
 //! 3. The reply to the next report names the partition. Its leader stops delivering, and releases it when the locks have ended.
-//! 4. Each report decides the plans of its broker again. A move that is cancelled or impossible is no longer named.
+//! 4. After each report, the controller reviews that broker's plans. The reply omits cancelled and impossible moves.
 //!
 //! The leader limits the wait. A broker that is about to stop gives up each partition that it does not hold
 //! ([`Condition::Stopping`]). Failures never wait.

@@ -162,7 +162,7 @@ pub(super) struct Lookout<'a> {
     bell: Arc<Bell>,
     /// The registration with the log, while only new records can begin a backlog.
     parked: Option<WaiterId>,
-    /// The time from which the current backlog is no longer hinted, because no member seems to come for it.
+    /// The time at which the hints for the current backlog stop, unless a member fetches some of it.
     gives_up_at: Option<Instant>,
     note: Option<Note<'a>>,
 }

@@ -1,4 +1,4 @@
-//! A queue hands out work as its guide promises, while nobody fails except workers (docs/guides/queues.md).
+//! A queue hands out work as its guide promises, in runs where only workers fail (docs/guides/queues.md).
 //!
 //! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [ledger] checks these rules, except for the third ([reload]):
 //!
