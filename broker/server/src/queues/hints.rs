@@ -8,20 +8,19 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::task::Waker;
 use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
-use engine::partition::{Offsets, Reader, WaiterId};
+use engine::partition::Offsets;
 use parking_lot::Mutex;
-use protocol::Isolation;
 use protocol::extension::HintBacklogs;
 use protocol::ids::NodeId;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::partition::{Bell, SharePartition};
+use super::bell::LogWatch;
+use super::partition::SharePartition;
 use crate::Broker;
 
 /// The least time between two requests to a broker.
@@ -159,9 +158,8 @@ fn others(broker: &Broker) -> Vec<NodeId> {
 pub(super) struct Lookout<'a> {
     broker: &'a Broker,
     share: &'a SharePartition,
-    bell: Arc<Bell>,
-    /// The registration with the log, while only new records can begin a backlog.
-    parked: Option<WaiterId>,
+    /// It is parked while only new records can begin a backlog.
+    watch: LogWatch,
     /// The time at which the hints for the current backlog stop, unless a member fetches some of it.
     gives_up_at: Option<Instant>,
     note: Option<Note<'a>>,
@@ -169,7 +167,8 @@ pub(super) struct Lookout<'a> {
 
 impl<'a> Lookout<'a> {
     pub(super) fn new(broker: &'a Broker, share: &'a SharePartition) -> Self {
-        Self { broker, share, bell: Arc::default(), parked: None, gives_up_at: None, note: None }
+        let watch = LogWatch::new(&share.hosted, Arc::default());
+        Self { broker, share, watch, gives_up_at: None, note: None }
     }
 
     /// Notes the group if it has a backlog, and withdraws the note otherwise.
@@ -181,12 +180,12 @@ impl<'a> Lookout<'a> {
         } else {
             (self.gives_up_at, self.note) = (None, None);
         }
-        self.park(offsets.filter(|_| backlog == Some(0)));
+        self.watch.park(offsets.as_ref().filter(|_| backlog == Some(0)));
     }
 
     /// Waits for a reason to look again, other than those that wake the driver anyway.
     pub(super) async fn wait(&self) {
-        let rung = self.bell.0.notified();
+        let rung = self.watch.bell.0.notified();
         match self.gives_up_at.filter(|_| self.note.is_some()) {
             Some(at) => drop(timeout_at(at, rung).await),
             None => rung.await,
@@ -208,30 +207,12 @@ impl<'a> Lookout<'a> {
                 self.gives_up_at = None;
             }
             if self.note.is_none() && state.is_awaited() {
-                state.lookout = Some(Arc::clone(&self.bell));
+                state.lookout = Some(Arc::clone(&self.watch.bell));
                 return false;
             }
             now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(PATIENCE_MAX))
         });
         let (known, hints) = (self.note.take(), &self.broker.shares.hints);
         self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));
-    }
-
-    /// Lets the log ring the bell once it has advanced beyond `seen`, or stops that.
-    fn park(&mut self, seen: Option<Offsets>) {
-        if (self.parked.is_some() || seen.is_some())
-            && let Ok(mut partition) = self.share.hosted.lock_briefly()
-        {
-            self.parked.take().into_iter().for_each(|id| partition.leave(id));
-            let reader = Reader::Consumer(Isolation::ReadUncommitted);
-            let waker = Waker::from(Arc::clone(&self.bell));
-            self.parked = seen.and_then(|seen| partition.park_reader(reader, &seen, waker));
-        }
-    }
-}
-
-impl Drop for Lookout<'_> {
-    fn drop(&mut self) {
-        self.park(None);
     }
 }

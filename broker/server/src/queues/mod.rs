@@ -6,6 +6,7 @@
 //! Locks are taken in this order: the sessions, one session, the list of share-partitions, one share-partition. None is held while the
 //! log's partition is locked.
 
+pub(crate) mod bell;
 pub(crate) mod dead_letters;
 mod driver;
 mod grantors;

@@ -21,6 +21,7 @@ use protocol::ids::LeaderEpoch;
 use protocol::{ErrorCode, Isolation};
 use tokio::sync::Notify;
 
+use super::bell::Bell;
 use super::handovers::Pause;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
@@ -38,16 +39,6 @@ const TRACKED_BYTES: usize = 150;
 const TRACKED_MIN: usize = 64;
 
 type LazyMetrics = LazyLock<Arc<QueueMetrics>, Box<dyn FnOnce() -> Arc<QueueMetrics> + Send>>;
-
-/// Wakes a fetch.
-#[derive(Debug, Default)]
-pub(crate) struct Bell(pub(crate) Notify);
-
-impl Wake for Bell {
-    fn wake(self: Arc<Self>) {
-        self.0.notify_one();
-    }
-}
 
 /// One partition as one share group sees it, for as long as this broker leads it.
 #[derive(Debug)]

@@ -25,7 +25,8 @@ use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
 use crate::logs::remote::cache::{Arrival, NotRead};
-use crate::queues::partition::{Attachment, Bell, SharePartition, State, isolation};
+use crate::queues::bell::Bell;
+use crate::queues::partition::{Attachment, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
 use crate::scheduling::Charge;
 use crate::telemetry::choices::Holding;
@@ -276,12 +277,12 @@ impl Acquisition {
         let is_new = !std::mem::replace(&mut seat.is_queued, true);
         let turn = share.with(|state| {
             state.window.iter_mut().for_each(|window| window.follow_log_start(offsets.start.get()));
-            let from = state.take_turn(&seat.bell, is_new, is_last)?;
+            let from = state.take_turn(&seat.watch.bell, is_new, is_last)?;
             Turn::new(state, from, self.demand.records)
         });
         let Some(turn) = turn else { return Ok(()) };
         let Some(chunk) = self.read(&share, &turn, &offsets, is_last).await? else {
-            seat.park(Some(&offsets));
+            seat.watch.park(Some(&offsets));
             return Ok(());
         };
         let acquired = self.acquire(seat, &turn, &chunk).await?;

@@ -1,14 +1,12 @@
 //! A fetch's place at a share-partition, and the records that it has acquired there.
 
 use std::sync::Arc;
-use std::task::Waker;
 
 use bytes::Bytes;
-use engine::partition::{Offsets, Reader, WaiterId};
 use engine::share::Acquired;
-use protocol::Isolation;
 
-use crate::queues::partition::{Attachment, Bell};
+use crate::queues::bell::{Bell, LogWatch};
+use crate::queues::partition::Attachment;
 
 /// Records of one partition that a member has acquired.
 pub(super) struct Delivery {
@@ -37,12 +35,11 @@ impl Delivery {
 /// A fetch's place in the queue of a share-partition. Dropping it passes the turn on.
 pub(super) struct Seat {
     pub(super) attachment: Arc<Attachment>,
-    pub(super) bell: Arc<Bell>,
     /// The first round after the request arrived.
     pub(super) round: u64,
     pub(super) is_queued: bool,
-    /// The registration with the log, while it waits for new records.
-    parked: Option<WaiterId>,
+    /// It is parked while the fetch waits for new records.
+    pub(super) watch: LogWatch,
 }
 
 impl Seat {
@@ -51,29 +48,17 @@ impl Seat {
             state.seats += 1;
             state.next_round()
         });
-        Self { attachment, bell, round, is_queued: false, parked: None }
-    }
-
-    /// Lets the log ring the bell once it has advanced beyond `seen`, or stops that.
-    pub(super) fn park(&mut self, seen: Option<&Offsets>) {
-        if (self.parked.is_some() || seen.is_some())
-            && let Ok(mut partition) = self.attachment.share.hosted.lock_briefly()
-        {
-            self.parked.take().into_iter().for_each(|id| partition.leave(id));
-            let (reader, waker) =
-                (Reader::Consumer(Isolation::ReadUncommitted), Waker::from(Arc::clone(&self.bell)));
-            self.parked = seen.and_then(|seen| partition.park_reader(reader, seen, waker));
-        }
+        let watch = LogWatch::new(&attachment.share.hosted, bell);
+        Self { attachment, round, is_queued: false, watch }
     }
 }
 
 impl Drop for Seat {
     fn drop(&mut self) {
-        self.park(None);
         self.attachment.share.with(|state| {
             state.seats -= 1;
             if self.is_queued {
-                state.leave(&self.bell);
+                state.leave(&self.watch.bell);
             }
         });
     }
