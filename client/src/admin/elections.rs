@@ -1,5 +1,7 @@
 //! Leader elections (KIP-460).
 
+use std::time::Duration;
+
 use indexmap::IndexMap;
 use protocol::ErrorCode;
 use protocol::ids::{TopicName, TopicPartition};
@@ -10,9 +12,10 @@ use super::reassignments::named;
 use super::{Admin, Each, text};
 use crate::boxed;
 use crate::error::Error;
+use crate::wire::millis;
 
 /// The maximum time that a broker waits for a [pending](Election::is_pending) election.
-const PENDING_WAIT_MS: i32 = 10_000;
+const PENDING_WAIT: Duration = Duration::from_secs(10);
 
 /// The kind of election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,10 +49,11 @@ impl Admin {
         election: Election,
         partitions: Option<&[TopicPartition]>,
     ) -> Result<Each<TopicPartition, ()>, Error> {
+        let wait = PENDING_WAIT.min(self.cluster.options().connection.request_timeout / 2);
         let request = &ElectLeadersRequest::default()
             .with_election_type(election.code())
             .with_topic_partitions(partitions.map(by_topic))
-            .with_timeout_ms(self.change_timeout_ms().min(PENDING_WAIT_MS));
+            .with_timeout_ms(millis(wait));
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
             Error::check(response.error_code, None, || "elect leaders".to_owned())?;

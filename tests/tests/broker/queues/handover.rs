@@ -133,7 +133,7 @@ moves! {
     an_election_waits_for_the_locks: [], |scene| {
         scene.reassign(&[2, 1, 3]).await;
         assert_eq!(scene.elect(100), ErrorCode::RequestTimedOut);
-        assert!(scene.run("topic elect jobs").contains("when share groups have finished"));
+        assert!(scene.run("topic elect jobs --timeout 6s").contains("when share groups have finished"));
     };
     an_automatic_election_waits_for_the_locks:
         [("auto.leader.rebalance.enable", "true"), ("leader.imbalance.check.interval.seconds", "1")],
