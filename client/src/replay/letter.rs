@@ -4,12 +4,14 @@ use std::str::FromStr;
 
 use bytes::Bytes;
 use protocol::batch::Header;
-use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use crate::consumer;
 use crate::producer::Record;
 
 const PREFIX: &str = "__dlq.errors.";
+/// The time by which a producer's clock may be ahead of the broker's.
+const SKEW_MS: i64 = 60_000;
 
 /// A dead letter.
 #[derive(Debug)]
@@ -19,6 +21,8 @@ pub(super) struct Letter {
     pub(super) origin: TopicPartition,
     /// The offset of the original record.
     pub(super) offset: Offset,
+    /// The id of its topic, and the leader epoch when the letter was written. Kafka's letters lack them, as do those with content.
+    identity: Option<(TopicId, LeaderEpoch)>,
     /// The letter without the broker's headers.
     pub(super) record: consumer::Record,
 }
@@ -47,7 +51,19 @@ impl Letter {
         let group = take(headers, "group")?;
         take::<String>(headers, "delivery.count");
         take::<String>(headers, "message");
-        Some(Self { group, origin: TopicPartition { topic, partition }, offset, record })
+        let identity = match record.key.is_none() && record.value.is_none() {
+            true => take(headers, "topic.id").zip(take(headers, "leader.epoch").map(LeaderEpoch)),
+            false => None,
+        };
+        Some(Self { group, origin: TopicPartition { topic, partition }, offset, identity, record })
+    }
+
+    /// Returns whether the record at the letter's offset is its job. A topic reuses offsets if it is recreated, or has lost records.
+    pub(super) fn is_about(&self, record: &consumer::Record, topic: TopicId) -> bool {
+        match self.identity {
+            Some((id, epoch)) => id == topic && record.leader_epoch <= epoch,
+            None => record.timestamp.get() <= self.record.timestamp.get().saturating_add(SKEW_MS),
+        }
     }
 
     /// Returns whether the broker has copied the job into the letter.

@@ -3,6 +3,8 @@
 //! A replay works in rounds. Each reads some letters, and then writes their jobs and its new position in one transaction. A repetition
 //! therefore continues exactly where the last round has ended, and a second replay fences the first.
 //!
+//! The position passes a letter of the group only if it was replayed, or if the user has chosen to [skip failures](Replay::skips_failures).
+//!
 //! Anybody who may write to the dead letter topic can forge a letter. A replay therefore writes only to topics that the group reads.
 
 mod backlog;
@@ -42,7 +44,9 @@ pub struct Replay {
     pub is_dry_run: bool,
     /// The number of replayed letters at which it ends.
     pub replayed_max: usize,
-    /// The number of failures at which it ends, so that the report can name each one.
+    /// True if the position passes the letters that cannot be replayed. Otherwise, the replay ends before the first one.
+    pub skips_failures: bool,
+    /// The number of skipped failures at which it ends, so that the report can name each one.
     pub failures_max: usize,
     /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
     pub batch_bytes_max: usize,
@@ -55,9 +59,9 @@ pub struct Replay {
 pub struct Report {
     /// The number of letters that have gone to each topic.
     pub replayed: BTreeMap<TopicName, usize>,
-    /// The number of records that are not letters of the group, or that name a topic which it does not read.
+    /// The number of records that are not letters of the group.
     pub skipped: usize,
-    /// The letters that cannot be replayed. The position has passed them.
+    /// The letters that cannot be replayed.
     pub failures: Vec<FailedLetter>,
     /// The number of offsets that are left; `None` if the replay has not begun.
     pub remaining: Option<i64>,
@@ -94,8 +98,9 @@ impl Replay {
     }
 
     fn is_over(&self, replayed: usize, failures: usize) -> bool {
+        let failures_max = if self.skips_failures { self.failures_max } else { 1 };
         replayed >= self.replayed_max
-            || failures >= self.failures_max
+            || failures >= failures_max
             || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 }
@@ -149,7 +154,7 @@ impl Run<'_> {
         }
     }
 
-    /// Finds the jobs that their topics refuse, so that they do not block the others.
+    /// Finds the jobs that their topics refuse.
     async fn commit_singly(&mut self, of: &TopicPartition, round: Round) -> Result<(), Error> {
         for (offset, entry) in round.entries {
             if self.is_over() {
@@ -170,7 +175,8 @@ impl Run<'_> {
 
     async fn commit(&mut self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
         let mut after = self.backlog.clone();
-        after.advance(of, round.next);
+        let obstacle = round.first_failure().filter(|_| !self.plan.skips_failures);
+        after.advance(of, obstacle.unwrap_or(round.next));
         if let Some(writer) = &self.writer {
             writer.commit(round.jobs(), &after.position()).await?;
         }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use protocol::batch::Header;
-use protocol::ids::{Offset, TopicName, TopicPartition};
+use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 
 use super::letter::Letter;
 use super::reader::{Read, Reader};
@@ -19,8 +19,6 @@ use crate::producer::Record;
 /// The limits of a round. Its last job may exceed the bytes.
 const ENTRIES_MAX: usize = 500;
 const BYTES_MAX: usize = 1 << 20;
-/// The time by which a producer's clock may be ahead of the broker's.
-const SKEW_MS: i64 = 60_000;
 
 /// Consecutive records of one partition of the dead letter topic.
 #[derive(Debug)]
@@ -34,7 +32,7 @@ pub(super) struct Round {
 #[derive(Debug)]
 pub(super) enum Entry {
     Job(Record),
-    /// It is not a letter of the group, or names a topic that the group does not read.
+    /// It is not a letter of the group.
     Foreign,
     /// It cannot be replayed, for this reason.
     Failed(String),
@@ -44,13 +42,25 @@ pub(super) enum Entry {
 #[derive(Debug)]
 pub(super) struct Source<'a> {
     plan: &'a Replay,
-    /// The topics that the group reads, with their numbers of partitions.
-    targets: BTreeMap<TopicName, usize>,
+    /// The topics that the group reads.
+    targets: BTreeMap<TopicName, Target>,
     letters: Reader,
     originals: Reader,
 }
 
+/// A topic that may get jobs.
+#[derive(Clone, Copy, Debug)]
+struct Target {
+    id: TopicId,
+    partitions: usize,
+}
+
 impl Round {
+    /// Returns the offset of the first letter that cannot be replayed.
+    pub(super) fn first_failure(&self) -> Option<Offset> {
+        self.entries.iter().find(|(_, entry)| matches!(entry, Entry::Failed(_))).map(|it| it.0)
+    }
+
     pub(super) fn jobs(&self) -> Vec<Record> {
         let job = |(_, entry): &(Offset, Entry)| match entry {
             Entry::Job(job) => Some(job.clone()),
@@ -125,15 +135,18 @@ impl<'a> Source<'a> {
     async fn entry(&mut self, record: consumer::Record) -> Result<Entry, Error> {
         let letter = Letter::parse(record).filter(|letter| letter.group == self.plan.group);
         let Some(mut letter) = letter else { return Ok(Entry::Foreign) };
-        let Some(&count) = self.targets.get(&letter.origin.topic) else {
-            return Ok(Entry::Foreign);
-        };
         let (origin, offset) = (&letter.origin, letter.offset);
-        if !usize::try_from(origin.partition.get()).is_ok_and(|index| index < count) {
+        let Some(&target) = self.targets.get(&origin.topic) else {
+            return Ok(Entry::Failed(format!(
+                "its topic \"{}\" is deleted, is hidden from you, or is not read by the group",
+                origin.topic
+            )));
+        };
+        if !usize::try_from(origin.partition.get()).is_ok_and(|index| index < target.partitions) {
             return Ok(Entry::Failed(format!("its partition {origin} does not exist")));
         }
         if !letter.has_content() {
-            match self.original(&letter).await? {
+            match self.original(&letter, target.id).await? {
                 Ok(original) => letter.record = original,
                 Err(why) => {
                     let why = format!("it has no content, and offset {offset} of {origin} {why}");
@@ -141,34 +154,34 @@ impl<'a> Source<'a> {
                 }
             }
         }
-        Ok(Entry::Job(letter.into_job(self.plan.partitioning, count)))
+        Ok(Entry::Job(letter.into_job(self.plan.partitioning, target.partitions)))
     }
 
     /// Returns the record that a letter is about, or the reason why it cannot be used.
     async fn original(
         &mut self,
         letter: &Letter,
+        topic: TopicId,
     ) -> Result<Result<consumer::Record, &'static str>, Error> {
         let record = match self.originals.read(&letter.origin, letter.offset).await? {
             Read::Record(record) if record.offset == letter.offset => record,
             _ => return Ok(Err("is gone, or was not committed")),
         };
-        // A topic that was deleted and created again has other records at the same offsets.
-        if record.timestamp.get() > letter.record.timestamp.get().saturating_add(SKEW_MS) {
-            return Ok(Err("is newer than the letter"));
+        if !letter.is_about(&record, topic) {
+            return Ok(Err("has another record now"));
         }
         let is_whole = record.headers.len() < Peek::HEADERS_MAX;
         Ok(if is_whole { Ok(record) } else { Err("has too many headers") })
     }
 }
 
-/// Returns the topics that may get the jobs of a group, with their numbers of partitions.
+/// Returns the topics that may get the jobs of a group.
 #[boxed]
 async fn targets(
     admin: &Admin,
     group: &str,
     letters: &TopicName,
-) -> Result<BTreeMap<TopicName, usize>, Error> {
+) -> Result<BTreeMap<TopicName, Target>, Error> {
     let mut names =
         Vec::from_iter(admin.share_offsets(group).await?.into_keys().map(|it| it.topic));
     names.dedup();
@@ -179,7 +192,11 @@ async fn targets(
     }
     let view = admin.cluster().require(&names).await?;
     let topics = names.iter().filter_map(|name| view.topics.get(name));
-    Ok(topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect())
+    Ok(topics
+        .map(|topic| {
+            (topic.name.clone(), Target { id: topic.id, partitions: topic.partitions.len() })
+        })
+        .collect())
 }
 
 /// Returns the memory that a job takes.

@@ -49,6 +49,10 @@ pub(super) async fn section(
             "The jobs go back to their topics, where every group sees them again. Letters of other groups are skipped. "
             "For many letters or large ones, use " code { (command_line("sapwood queue replay", group, "")) } "."
         }
+        label {
+            span { "If a letter cannot be replayed" }
+            select name="skip" { option value="0" { "stop there" } option value="1" { "skip it for good" } }
+        }
         label { span { "Type " code { (group) } " to confirm" } input name="group" required autocomplete="off"; }
         button.primary { "Replay dead letters" }
     };
@@ -73,7 +77,7 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
                 "nothing was replayed: type \"{name}\" to confirm"
             )));
         }
-        let plan = plan(&name);
+        let plan = plan(&name, form.fields.text("skip") == "1");
         let busy = || Error::Invalid("the console is busy: try again later".into());
         let _turn = timeout(TURN_WAIT, TURNS.take(form.allowance())).await.map_err(|_| busy())?;
         let _charge = form.allowance().try_charge(REPLAY_BYTES).ok_or_else(busy)?;
@@ -91,13 +95,14 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
     form.finish(&back, change).await
 }
 
-fn plan(group: &str) -> Replay {
+fn plan(group: &str, skips_failures: bool) -> Replay {
     Replay {
         group: group.to_owned(),
         partitioning: Partitioning::Auto,
         from_start: false,
         is_dry_run: false,
         replayed_max: usize::MAX,
+        skips_failures,
         failures_max: FAILURES_MAX,
         batch_bytes_max: BATCH_BYTES_MAX,
         deadline: Some(Instant::now() + READING_TIME),
@@ -109,7 +114,7 @@ fn summary(report: &Report) -> String {
     let mut sentences = vec![format!("Replayed {}", counted(report.total(), "dead letter"))];
     if report.skipped > 0 {
         let records = counted(report.skipped, "record");
-        sentences.push(format!("Skipped {records} of other groups or topics"));
+        sentences.push(format!("Skipped {records} of other groups"));
     }
     sentences.extend(report.failures.iter().map(|it| {
         format!("Offset {} of {} cannot be replayed: {}", it.offset, it.partition, it.why)

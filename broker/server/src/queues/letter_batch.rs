@@ -1,5 +1,7 @@
 //! A batch of dead letters: their headers, and the compression that makes a large one fit.
 
+use std::fmt::Display;
+
 use bytes::Bytes;
 use config::{GroupSettings, TopicConfig};
 use engine::share::Cause;
@@ -125,7 +127,11 @@ impl LetterBatch {
             let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);
             let (key, value, mut all) = content.and_then(Result::ok).map(parts).unwrap_or_default();
-            all.extend(headers(share, letter, why));
+            all.extend(kafkas_headers(share, letter));
+            if key.is_none() && value.is_none() {
+                all.extend(identity(share));
+            }
+            all.extend(why.map(|why| header("content.missing", why.reason())));
             let size = OVERHEAD + len(&key) + len(&value) + size_of(&all);
             if count > 0 && batch.size_in_bytes() + size > terms.shared_bytes_max() {
                 break;
@@ -146,26 +152,29 @@ fn size_of(headers: &[Header]) -> usize {
     headers.iter().map(|it| 10 + it.key.len() + len(&it.value)).sum()
 }
 
-/// Returns Kafka's headers of a dead letter, and the reason why its content is missing.
-fn headers(
-    share: &SharePartition,
-    (offset, count, cause): Letter,
-    missing: Option<Missing>,
-) -> impl Iterator<Item = Header> {
+/// Returns the headers of KIP-1191.
+fn kafkas_headers(share: &SharePartition, (offset, count, cause): Letter) -> [Header; 6] {
     let message = match cause {
         Cause::Rejected => "Offset rejected by client.",
         Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
         Cause::Expired => "Offset expired before it was processed.",
     };
-    let kafkas = [
-        ("topic", share.hosted.id.topic.to_string()),
-        ("partition", share.key.partition.to_string()),
-        ("offset", offset.to_string()),
-        ("group", share.key.group.to_string()),
-        ("delivery.count", count.to_string()),
-        ("message", message.to_owned()),
-    ];
-    let own = missing.map(|why| ("content.missing", why.reason().to_owned()));
-    let header = |(name, value)| Header::new(format!("__dlq.errors.{name}"), Some(value));
-    kafkas.into_iter().chain(own).map(header)
+    [
+        header("topic", &share.hosted.id.topic),
+        header("partition", share.key.partition),
+        header("offset", offset),
+        header("group", &share.key.group),
+        header("delivery.count", count),
+        header("message", message),
+    ]
+}
+
+/// Returns the headers that tell a record from a later one at its offset. That one has another topic id, or a higher leader epoch.
+fn identity(share: &SharePartition) -> [Header; 2] {
+    let epoch = share.with(|state| state.epoch);
+    [header("topic.id", share.key.topic), header("leader.epoch", epoch.get())]
+}
+
+fn header(name: &str, value: impl Display) -> Header {
+    Header::new(format!("__dlq.errors.{name}"), Some(value.to_string()))
 }

@@ -77,23 +77,7 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     visitors[0].sees("/groups", "workers share");
     prints("group list --types share", "workers Stable share");
     prints("group lag", "workers Stable 1 1 4");
-    let metrics =
-        || Vec::from_iter(visitors.iter().map(|visitor| visitor.get("/metrics").body)).concat();
-    for name in [
-        "share_held_records",
-        "share_waiting_records",
-        "share_blocked_records",
-        "share_archiving_records",
-    ] {
-        assert!(
-            metrics().contains(&format!("sapwood_{name}{{group=\"workers\",topic=\"jobs\"}} 1\n")),
-            "{name}"
-        );
-    }
-    let page = metrics();
-    for row in rows::all().filter(|row| row.name.starts_with(OF_QUEUES)) {
-        assert!(page.contains(&format!("\n{}", row.name)), "{} has no value", row.name);
-    }
+    assert_one_record_in_each_state(&metrics(&visitors));
     prints("group config set workers share.delivery.time.header=due", "set ");
     let findings = doctor(&at).join("\n");
     for finding in [
@@ -108,15 +92,38 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     prints("topic create dlq.jobs -p 1 -c errors.deadletterqueue.group.enable=true", "dlq.jobs");
     prints("group lag workers", "workers Stable 1 1 3");
     member.close().await.expect("the member leaves");
+    assert_managed_without_members(&at, &visitors);
+}
+
+fn metrics(visitors: &[Visitor]) -> String {
+    visitors.iter().map(|visitor| visitor.get("/metrics").body).collect()
+}
+
+fn assert_one_record_in_each_state(page: &str) {
+    for state in ["held", "waiting", "blocked", "archiving"] {
+        let sample =
+            format!("sapwood_share_{state}_records{{group=\"workers\",topic=\"jobs\"}} 1\n");
+        assert!(page.contains(&sample), "{sample}");
+    }
+    for row in rows::all().filter(|row| row.name.starts_with(OF_QUEUES)) {
+        assert!(page.contains(&format!("\n{}", row.name)), "{} has no value", row.name);
+    }
+}
+
+/// Checks that the group still shows its lag of three records, and can be moved and deleted.
+fn assert_managed_without_members(at: &str, visitors: &[Visitor]) {
+    let prints = |words: &str, wanted: &str| prints(at, words, wanted);
     prints("group describe workers", "The group has no members");
     let has_lag = || {
-        metrics()
+        metrics(visitors)
             .contains("sapwood_group_topic_lag{group=\"workers\",topic=\"jobs\"} 3\n")
             .then_some(())
     };
     wait::until("the lag of a group without members", LIMIT, has_lag).expect("the metric");
-    assert!(metrics().contains("sapwood_group_lag_seconds{group=\"workers\",topic=\"jobs\"}"));
-    assert!(metrics().contains("sapwood_groups_by_type{type=\"share\"} 1\n"));
+    assert!(
+        metrics(visitors).contains("sapwood_group_lag_seconds{group=\"workers\",topic=\"jobs\"}")
+    );
+    assert!(metrics(visitors).contains("sapwood_groups_by_type{type=\"share\"} 1\n"));
     prints("topic delete jobs --dry-run", "workers");
     visitors[1].submit("/groups/workers/reset", &[("offsets", "jobs:0:3")]).expect("a reset");
     prints("group describe workers", "jobs 0 3 1 0");
@@ -188,4 +195,14 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     visitor.sees("/groups/workers", "Not replayed yet: 0 in dlq.jobs");
     prints(&at, "queue replay workers", "replayed 0");
     prints(&at, "topic consume jobs -o 4 -e -f %k", "bc");
+
+    let letter = Record::new(TopicName::new("dlq.jobs").expect("a name"), "job")
+        .header("__dlq.errors.topic", "gone")
+        .header("__dlq.errors.partition", "0")
+        .header("__dlq.errors.offset", "0")
+        .header("__dlq.errors.group", "workers");
+    client.write([letter]).await.expect("a letter");
+    assert_fails(replay(), "Still to replay: 1");
+    assert_fails(visitor.submit(path, &[("group", "workers"), ("skip", "1")]), "Offset 2 of");
+    assert_eq!(replay(), Ok("Replayed 0 dead letters.".into()));
 }

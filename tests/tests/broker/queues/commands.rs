@@ -10,6 +10,8 @@ use serde_json::Value;
 
 use super::*;
 
+const WITHOUT_CONTENT: &str = "--group-config errors.deadletterqueue.copy.record.enable=false";
+
 impl Queue {
     /// Starts a broker on which the command has completed the queue.
     async fn created(options: &str, change: impl FnOnce(&mut Properties)) -> Self {
@@ -214,7 +216,7 @@ async fn a_job_returns_to_the_partition_of_its_key() {
 }
 
 #[tokio::test]
-async fn a_forged_letter_neither_steers_nor_blocks_a_replay() {
+async fn a_forged_letter_does_not_steer_a_replay_and_can_be_skipped() {
     let queue = Queue::created("", |_| {}).await;
     queue.run("topic create payments");
     queue.run("topic config set jobs max.message.bytes=10000");
@@ -231,9 +233,11 @@ async fn a_forged_letter_neither_steers_nor_blocks_a_replay() {
             letter(GROUP, TOPIC, 0, 2),
         ])
         .await;
-    let (counts, report) = queue.replay("");
-    assert_eq!(counts, [2, 4, 2, 0]);
-    assert_eq!([0, 1].map(|at| report["failures"][at]["offset"].as_i64()), [Some(5), Some(6)]);
+    let (counts, report) = queue.replay("--skip-failed");
+    assert_eq!(counts, [2, 2, 4, 0]);
+    let failed = [0, 1, 2, 3].map(|at| report["failures"][at]["offset"].as_i64());
+    assert_eq!(failed, [1, 2, 5, 6].map(Some));
+    assert_eq!(queue.replay("").0, [0; 4]);
     assert_eq!(
         Vec::from_iter(queue.jobs(1).await.into_iter().filter_map(|it| it.value)),
         ["1", "2"]
@@ -244,15 +248,74 @@ async fn a_forged_letter_neither_steers_nor_blocks_a_replay() {
 
 #[tokio::test]
 async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
-    let option = "--group-config errors.deadletterqueue.copy.record.enable=false";
-    let queue = Queue::created(option, |_| {}).await;
+    let queue = Queue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write_batch(["a", "b", "c"].map(|value| Record::new(name(TOPIC), value)));
     queue.reject(0..3, 3).await;
     queue.run("topic trim jobs --offset 1 -y");
-    let (counts, report) = queue.replay("");
+    let (counts, report) = queue.replay("--skip-failed");
     assert_eq!((counts, report["failures"][0]["offset"].as_i64()), ([2, 0, 1, 0], Some(0)));
     let values = Vec::from_iter(queue.jobs(1).await.into_iter().map(|it| it.value));
     assert_eq!(values, ["b", "c", "b", "c"].map(|value| Some(value.into())));
+}
+
+/// Regression: the position passed such letters, so that a later replay could not bring them back.
+#[tokio::test]
+async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.run("topic create mail");
+    let subscribe = "group seek workers --topics mail --to start --execute";
+    queue.run(subscribe);
+    for (fault, cure) in [
+        ("topic delete mail -y", "topic undelete mail"),
+        ("group delete-offsets workers --topics mail -y", subscribe),
+        (
+            "topic config set mail max.message.bytes=1000",
+            "topic config unset mail max.message.bytes",
+        ),
+    ] {
+        let mail = signed(Record::new(name(LETTERS), noise(1, 5_000)), GROUP, "mail", 0, 0);
+        queue.post([letter(GROUP, TOPIC, 0, 0), mail, letter(GROUP, TOPIC, 0, 1)]).await;
+        queue.run(fault);
+        assert_eq!(queue.replay("").0, [1, 0, 1, 2], "{fault}");
+        queue.refuses("queue replay workers", 1, "--skip-failed");
+        queue.run(cure);
+        assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{cure}");
+    }
+    assert_eq!(queue.jobs(1).await.len(), 6);
+}
+
+/// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not take the next record there.
+async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut Queue)) {
+    let mut queue = Queue::created(WITHOUT_CONTENT, |_| {}).await;
+    queue.write(1);
+    queue.reject(0..1, 1).await;
+    assert_eq!(queue.replay("--dry-run").0, [1, 0, 0, 0]);
+    reuse(&mut queue);
+    queue.post([Record::new(name(TOPIC), "unrelated")]).await;
+    let (counts, report) = queue.replay("");
+    assert_eq!(counts, [0, 0, 1, 1]);
+    assert!(report.to_string().contains("has another record now"), "{report}");
+}
+
+#[tokio::test]
+async fn a_replay_does_not_mistake_a_record_of_a_recreated_topic_for_its_job() {
+    assert_no_mistaken_replay(|queue| {
+        queue.run("topic delete jobs -y");
+        queue.run("queue create jobs -g workers");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_replay_does_not_mistake_the_successor_of_a_lost_record_for_its_job() {
+    assert_no_mistaken_replay(|queue| {
+        queue.broker.stop().expect("it stops");
+        let log = queue.broker.properties().log_dir().join("jobs-0");
+        std::fs::remove_dir_all(log).expect("it is removed");
+        queue.broker.restart().expect("it starts");
+        queue.try_run("topic elect jobs --unclean -y");
+    })
+    .await;
 }
 
 #[tokio::test]

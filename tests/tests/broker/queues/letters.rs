@@ -113,7 +113,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     let letter = queue.dead_letters(1).await.remove(0);
     assert_eq!(
         (letter.value, letter.headers.len()),
-        (None, 6),
+        (None, 8),
         "records are not copied by default"
     );
 }

@@ -38,6 +38,9 @@ pub struct Replay {
     /// Forget the position, and start at the first letter, even if it was replayed before
     #[arg(long)]
     from_start: bool,
+    /// List and pass the letters that cannot be replayed, instead of stopping at the first one
+    #[arg(long)]
+    skip_failed: bool,
     /// Partition of a job with a key; a job without one returns to its partition
     #[arg(long, value_enum, default_value_t)]
     partitioner: Partitioner,
@@ -75,15 +78,14 @@ impl Replay {
         if self.dry_run {
             note("nothing was changed");
         }
-        match report.failures.len() {
-            0 => Ok(()),
-            count => {
-                Err(Failure::failed(format!("cannot replay {}", counted(count, "dead letter")))
-                    .advise(
-                        "note their offsets: they stay in their topic, but a replay passes them",
-                    ))
-            }
+        if report.failures.is_empty() {
+            return Ok(());
         }
+        let letters = counted(report.failures.len(), "dead letter");
+        Err(Failure::failed(format!("cannot replay {letters}")).advise(match self.skip_failed {
+            true => "note their offsets: they stay in their topic, but --skip-failed passes them for good",
+            false => "a replay stops there: remove the cause and repeat it, or pass such letters with --skip-failed",
+        }))
     }
 
     fn plan(&self) -> replay::Replay {
@@ -98,6 +100,7 @@ impl Replay {
             from_start: self.from_start,
             is_dry_run: self.dry_run,
             replayed_max: self.limit.unwrap_or(usize::MAX),
+            skips_failures: self.skip_failed,
             failures_max: FAILURES_MAX,
             batch_bytes_max: BATCH_BYTES_MAX,
             deadline: None,
