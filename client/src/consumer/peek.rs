@@ -27,6 +27,7 @@ pub struct Peek {
     fetched: CompletedFetch,
     bytes: usize,
     end: Offset,
+    high_watermark: Offset,
     throttle: Duration,
 }
 
@@ -60,7 +61,7 @@ impl Peek {
         let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
         fetched.unpacked_bytes_max = Self::UNPACKED_BYTES_MAX;
         fetched.headers_max = Self::HEADERS_MAX;
-        Ok(Self { fetched, bytes, end, throttle })
+        Ok(Self { fetched, bytes, end, high_watermark: Offset(data.high_watermark), throttle })
     }
 
     /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
@@ -104,6 +105,11 @@ impl Peek {
     /// Returns the offset after the fetched batches. The next fetch can begin there before these are decoded.
     pub fn end_offset(&self) -> Offset {
         self.end
+    }
+
+    /// Returns the end of the log, including the records of open transactions.
+    pub(crate) fn high_watermark(&self) -> Offset {
+        self.high_watermark
     }
 
     /// Returns the time for which a quota delays the next fetch. Unless it is zero, an empty fetch does not mean the end of the log.

@@ -8,6 +8,7 @@ use protocol::extension::{Backlog, Pace, Pipelines};
 use super::problem::{Problem, ProblemKind};
 use super::verdict::{Finding, Severity};
 use super::words;
+use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 
 /// The time without a further loss after which a group that reads again counts as repaired.
 const REPAIRED_AFTER_MS: i64 = 60_000;
@@ -30,7 +31,7 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
 /// A group that has run only briefly was probably somebody's experiment, so its problems are one step less severe.
 fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     use {ProblemKind as K, Severity as S};
-    if !backlog.is_troubled() {
+    if !backlog.is_troubled() || backlog.group.ends_with(COPY_SUFFIX) {
         return None;
     }
     let was_experiment = backlog.is_brief && backlog.members == 0;
@@ -97,9 +98,7 @@ fn standstill(backlog: &Backlog) -> (String, String) {
     let (statement, remedy) = match backlog {
         Backlog { members: 0, .. } => (
             format!("has stopped: it has no members, and has not read topic {topic} for {stalled}"),
-            format!(
-                "Start its consumers. If it is no longer needed, run `sapwood group delete {group}`."
-            ),
+            restart_or_delete(&backlog.group),
         ),
         Backlog { is_unassigned: true, .. } => (
             format!("no longer reads topic {topic}, in which a record has waited for {stalled}"),
@@ -129,6 +128,20 @@ fn standstill(backlog: &Backlog) -> (String, String) {
         format!(", and retention deletes the oldest in {}", words::duration(ms))
     });
     (statement, format!("Its lag is {}{expiry}. {remedy}", words::records(backlog.lag)))
+}
+
+/// Returns the remedy for a group without members. Deleting the position of a replay would repeat its jobs.
+fn restart_or_delete(group: &str) -> String {
+    match group.strip_suffix(POSITION_SUFFIX) {
+        Some(queue) => format!(
+            "If these are dead letters, `sapwood queue replay {}` writes them back. Otherwise, start its consumers.",
+            words::argument(queue, "GROUP")
+        ),
+        None => format!(
+            "Start its consumers. If it is no longer needed, run `sapwood group delete {}`.",
+            words::argument(group, "GROUP")
+        ),
+    }
 }
 
 /// Returns the remedy for offsets in a topic that no member reads.

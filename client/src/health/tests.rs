@@ -222,6 +222,16 @@ fn nothing_is_silent_or_said_to_work_while_a_report_is_missing() {
 }
 
 #[test]
+fn the_position_of_a_replay_is_named_once_and_not_for_deletion() {
+    let stopped = |group: &str| Backlog { group: group.into(), members: 0, ..stuck() };
+    let reports = coordinating([stopped("mail.replay"), stopped("mail.replay.kept")]);
+    let problems = super::groups::problems(&reports);
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    let advice = &problems[0].finding.advice;
+    assert!(advice.contains("`sapwood queue replay mail`") && !advice.contains("group delete"));
+}
+
+#[test]
 fn a_group_is_judged_by_its_progress_and_its_losses() {
     let of = |backlog| coordinating([backlog]);
     let reading = || Backlog { stalled_ms: 0, ..stuck() };

@@ -41,7 +41,7 @@ impl Backlog {
         self.0.values().map(|it| it.end.get() - it.start.get()).sum()
     }
 
-    /// Returns all offsets of a topic, up to its first open transaction.
+    /// Returns all offsets of a topic.
     #[boxed]
     pub(super) async fn of(admin: &Admin, topic: &TopicName) -> Result<Self, Error> {
         let view = admin.cluster().require(std::slice::from_ref(topic)).await?;
@@ -57,17 +57,20 @@ impl Backlog {
     }
 
     /// Drops the offsets before the stored position. `waits` makes it wait for a transaction that may change the position.
+    /// Returns the number of offsets after it that are deleted.
     pub(super) async fn resume(
         &mut self,
         admin: &Admin,
         group: &str,
         waits: bool,
-    ) -> Result<(), Error> {
+    ) -> Result<i64, Error> {
         let partitions = Vec::from_iter(self.0.keys().cloned());
+        let mut deleted = 0;
         for (of, stored) in position::load(admin, group, &partitions, waits).await? {
             self.advance(&of, stored.offset);
+            deleted += self.0.get(&of).map_or(0, |it| it.start.get() - stored.offset.get()).max(0);
         }
-        Ok(())
+        Ok(deleted)
     }
 
     pub(super) fn advance(&mut self, of: &TopicPartition, to: Offset) {
@@ -93,6 +96,6 @@ async fn list(
     at: OffsetAt,
 ) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
     let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
-    let listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?.into_iter();
+    let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?.into_iter();
     listed.map(|(of, listed)| Ok((of, listed?.offset.unwrap_or(Offset::ZERO)))).collect()
 }

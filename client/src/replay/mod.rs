@@ -12,6 +12,7 @@ mod letter;
 mod position;
 mod reader;
 mod round;
+mod round_size;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -25,11 +26,13 @@ use crate::boxed;
 use crate::error::Error;
 use backlog::dead_letter_topic;
 use round::{Entry, Round, Source};
+use round_size::RoundSize;
 use writer::Writer;
 
 pub use backlog::{Backlog, TOPIC_KEY};
 pub use letter::Partitioning;
 pub use position::position_group;
+pub(crate) use position::{COPY_SUFFIX, POSITION_SUFFIX};
 
 /// The plan of a replay.
 #[derive(Clone, Debug)]
@@ -61,6 +64,8 @@ pub struct Report {
     pub replayed: BTreeMap<TopicName, usize>,
     /// The number of records that are not letters of the group.
     pub skipped: usize,
+    /// The number of offsets after the stored position that the dead letter topic no longer has.
+    pub deleted: i64,
     /// The letters that cannot be replayed.
     pub failures: Vec<FailedLetter>,
     /// The number of offsets that are left; `None` if the replay has not begun.
@@ -91,7 +96,7 @@ impl Replay {
         };
         let mut backlog = Backlog::of(admin, &topic).await?;
         if !self.from_start {
-            backlog.resume(admin, &self.group, writer.is_some()).await?;
+            report.deleted = backlog.resume(admin, &self.group, writer.is_some()).await?;
         }
         let mut run = Run { plan: self, source, writer, backlog, report };
         run.replay_all().await
@@ -140,9 +145,13 @@ impl Run<'_> {
         if let Some(writer) = &self.writer {
             writer.begin(&self.backlog.position()).await?;
         }
+        let mut size = RoundSize::FIRST;
         while let Some((of, offsets)) = self.backlog.next().filter(|_| !self.is_over()) {
-            let round = self.source.read(&of, offsets, self.report).await?;
-            match self.commit(&of, &round).await {
+            let round = self.source.read(&of, offsets, size, self.report).await?;
+            let began = Instant::now();
+            let committed = self.commit(&of, &round).await;
+            size = RoundSize::after(round.bytes(), began.elapsed());
+            match committed {
                 Ok(()) => self.report.add(&of, round),
                 Err(error) if is_refusal(&error) => self.commit_singly(&of, round).await?,
                 Err(error) => return Err(error),
@@ -178,7 +187,8 @@ impl Run<'_> {
         let obstacle = round.first_failure().filter(|_| !self.plan.skips_failures);
         after.advance(of, obstacle.unwrap_or(round.next));
         if let Some(writer) = &self.writer {
-            writer.commit(round.jobs(), &after.position()).await?;
+            let jobs = Vec::from_iter(round.jobs().cloned());
+            writer.commit(jobs, &after.position()).await?;
         }
         self.report.remaining = Some(after.offsets());
         self.backlog = after;

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 
 use crate::admin::Admin;
@@ -15,6 +16,9 @@ use crate::error::Error;
 use crate::offsets::{self, Committed, Isolation};
 use crate::untrusted::shell_word;
 
+/// The endings of the names of the two groups.
+pub(crate) const POSITION_SUFFIX: &str = ".replay";
+pub(crate) const COPY_SUFFIX: &str = ".replay.kept";
 /// The retention of the copy: a hundred years.
 const KEPT_FOR: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 /// The metadata of a copy that the exact position may have passed.
@@ -22,11 +26,11 @@ const UNFINISHED: &str = "unfinished";
 
 /// Returns the consumer group that has the position of a share group's replays. It is also their transactional id.
 pub fn position_group(group: &str) -> String {
-    format!("{group}.replay")
+    format!("{group}{POSITION_SUFFIX}")
 }
 
 fn copy_group(group: &str) -> String {
-    format!("{group}.replay.kept")
+    format!("{group}{COPY_SUFFIX}")
 }
 
 /// Returns the position. Fails if it has expired after an interrupted replay, since the copy would then repeat letters.
@@ -65,7 +69,19 @@ pub(super) async fn keep(
     if !is_final {
         position.values_mut().for_each(|it| UNFINISHED.clone_into(&mut it.metadata));
     }
-    admin.commit_offsets_for(&copy_group(group), &position, Some(KEPT_FOR)).await
+    let copy = copy_group(group);
+    let committed = admin.commit_offsets_for(&copy, &position, Some(KEPT_FOR)).await;
+    committed.map_err(|error| explain(&copy, error))
+}
+
+/// Rewords the error with which a coordinator refuses offsets for a group of another type.
+pub(super) fn explain(group: &str, error: Error) -> Error {
+    if error.code() != Some(ErrorCode::GroupIdNotFound) {
+        return error;
+    }
+    Error::Invalid(format!(
+        "a replay stores its position in the consumer group \"{group}\", but a share group has that name: delete that one"
+    ))
 }
 
 async fn fetch(
@@ -80,4 +96,5 @@ async fn fetch(
             offsets::fetch_some(&connection, group, partitions.iter(), isolation).await
         })
         .await
+        .map_err(|error| explain(group, error))
 }

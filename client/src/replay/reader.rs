@@ -26,7 +26,7 @@ pub(super) enum Read {
     Record(Record),
     /// The log has no committed record between the requested offset and this one.
     Gap(Offset),
-    /// The offset is outside the log, or behind an open transaction.
+    /// The offset is outside the log.
     Absent,
 }
 
@@ -35,6 +35,7 @@ impl Reader {
         Self { cluster: cluster.clone(), batch_bytes_max, last: None }
     }
 
+    /// Fails if an open transaction holds the offset back, since that says nothing about its record.
     pub(super) async fn read(&mut self, of: &TopicPartition, at: Offset) -> Result<Read, Error> {
         let is_useful = |(last, peek): &(TopicPartition, Peek)| {
             last == of && (peek.next_offset()..peek.end_offset()).contains(&at)
@@ -56,6 +57,11 @@ impl Reader {
             Some(record) => Read::Record(record),
             None if peek.is_paused() => return Err(self.too_large(of, peek.batch_offset())),
             None if peek.end_offset() > at => Read::Gap(peek.end_offset()),
+            None if at < peek.high_watermark() => {
+                return Err(Error::Invalid(format!(
+                    "an open transaction holds back offset {at} of {of}: repeat the replay when it has ended (`sapwood txn list`)"
+                )));
+            }
             None => Read::Absent,
         };
         self.last = Some((of.clone(), peek));

@@ -9,6 +9,7 @@ use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 
 use super::letter::Letter;
 use super::reader::{Read, Reader};
+use super::round_size::RoundSize;
 use super::{Replay, Report};
 use crate::admin::Admin;
 use crate::boxed;
@@ -16,9 +17,8 @@ use crate::consumer::{self, Peek};
 use crate::error::Error;
 use crate::producer::Record;
 
-/// The limits of a round. Its last job may exceed the bytes.
+/// The number of records at which a round ends, whatever their size.
 const ENTRIES_MAX: usize = 500;
-const BYTES_MAX: usize = 1 << 20;
 
 /// Consecutive records of one partition of the dead letter topic.
 #[derive(Debug)]
@@ -61,12 +61,16 @@ impl Round {
         self.entries.iter().find(|(_, entry)| matches!(entry, Entry::Failed(_))).map(|it| it.0)
     }
 
-    pub(super) fn jobs(&self) -> Vec<Record> {
-        let job = |(_, entry): &(Offset, Entry)| match entry {
-            Entry::Job(job) => Some(job.clone()),
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Record> {
+        self.entries.iter().filter_map(|(_, entry)| match entry {
+            Entry::Job(job) => Some(job),
             Entry::Foreign | Entry::Failed(_) => None,
-        };
-        self.entries.iter().filter_map(job).collect()
+        })
+    }
+
+    /// Returns the size of its jobs.
+    pub(super) fn bytes(&self) -> usize {
+        self.jobs().map(size).sum()
     }
 }
 
@@ -86,13 +90,14 @@ impl<'a> Source<'a> {
         &mut self,
         of: &TopicPartition,
         offsets: Range<Offset>,
+        limit: RoundSize,
         before: &Report,
     ) -> Result<Round, Error> {
         let mut round = Round { entries: Vec::new(), next: offsets.start };
         let (mut replayed, mut failures, mut bytes) = (before.total(), before.failures.len(), 0);
         while round.next < offsets.end
             && round.entries.len() < ENTRIES_MAX
-            && bytes < BYTES_MAX
+            && !limit.is_reached_by(bytes)
             && !self.plan.is_over(replayed, failures)
         {
             let (entry, next) = match self.step(of, round.next..offsets.end).await {
@@ -165,7 +170,7 @@ impl<'a> Source<'a> {
     ) -> Result<Result<consumer::Record, &'static str>, Error> {
         let record = match self.originals.read(&letter.origin, letter.offset).await? {
             Read::Record(record) if record.offset == letter.offset => record,
-            _ => return Ok(Err("is gone, or was not committed")),
+            _ => return Ok(Err("is gone, or its transaction was aborted")),
         };
         if !letter.is_about(&record, topic) {
             return Ok(Err("has another record now"));
@@ -187,8 +192,9 @@ async fn targets(
     names.dedup();
     names.retain(|name| name != letters && !name.starts_with("__"));
     if names.is_empty() {
-        let why = format!("group \"{group}\" reads no topic that you may describe");
-        return Err(Error::Invalid(why));
+        return Err(Error::Invalid(format!(
+            "group \"{group}\" reads no topic: its topics are deleted, are hidden from you, or have had no member yet"
+        )));
     }
     let view = admin.cluster().require(&names).await?;
     let topics = names.iter().filter_map(|name| view.topics.get(name));
@@ -203,5 +209,5 @@ async fn targets(
 fn size(job: &Record) -> usize {
     let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
     let headers = job.headers.iter().map(|it| size_of::<Header>() + it.key.len() + len(&it.value));
-    len(&job.key) + len(&job.value) + headers.sum::<usize>()
+    size_of::<Record>() + len(&job.key) + len(&job.value) + headers.sum::<usize>()
 }

@@ -31,7 +31,7 @@ impl<'a> Writer<'a> {
             transactional_id: Some(position_group(group)),
             transaction_timeout: TRANSACTION_TIMEOUT,
             delivery_timeout: TRANSACTION_TIMEOUT,
-            // A letter is not compressed, but its job may have fitted into its topic only because it was.
+            // A job may have fitted into its topic only because it was compressed.
             compression: Compression::Zstd,
             request_bytes: RECORD_BYTES_MAX,
             buffer_bytes: RECORD_BYTES_MAX,
@@ -87,6 +87,7 @@ impl<'a> Writer<'a> {
         }
         let group = position_group(self.group);
         let group = GroupMetadata { group, generation: -1, member: String::new(), instance: None };
-        self.producer.send_offsets_to_transaction(position, &group).await
+        let sent = self.producer.send_offsets_to_transaction(position, &group).await;
+        sent.map_err(|error| position::explain(&group.group, error))
     }
 }

@@ -83,13 +83,14 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
         let _charge = form.allowance().try_charge(REPLAY_BYTES).ok_or_else(busy)?;
         let mut report = Report::default();
         let result = plan.run(&form.admin, &mut report).await;
+        let summary = summary(&plan, &report);
         match result {
             Ok(()) if report.failures.is_empty() => {
-                Ok(Done { message: summary(&report) + ".", next: back.clone() })
+                Ok(Done { message: summary + ".", next: back.clone() })
             }
-            Ok(()) => Err(Error::Invalid(summary(&report))),
+            Ok(()) => Err(Error::Invalid(summary)),
             Err(error) if report.remaining.is_none() => Err(error),
-            Err(error) => Err(Error::Invalid(format!("{} {}", sentence(&error), summary(&report)))),
+            Err(error) => Err(Error::Invalid(format!("{} {summary}", sentence(&error)))),
         }
     };
     form.finish(&back, change).await
@@ -110,15 +111,22 @@ fn plan(group: &str, skips_failures: bool) -> Replay {
 }
 
 /// Returns sentences about a replay, without the last full stop.
-fn summary(report: &Report) -> String {
+fn summary(plan: &Replay, report: &Report) -> String {
     let mut sentences = vec![format!("Replayed {}", counted(report.total(), "dead letter"))];
     if report.skipped > 0 {
         let records = counted(report.skipped, "record");
         sentences.push(format!("Skipped {records} of other groups"));
     }
-    sentences.extend(report.failures.iter().map(|it| {
-        format!("Offset {} of {} cannot be replayed: {}", it.offset, it.partition, it.why)
-    }));
+    if report.deleted > 0 {
+        sentences.push(format!("Deleted before their replay: {}", numbers::whole(report.deleted)));
+    }
+    let fate = if plan.skips_failures { "was skipped for good" } else { "cannot be replayed" };
+    sentences.extend(
+        report
+            .failures
+            .iter()
+            .map(|it| format!("Offset {} of {} {fate}: {}", it.offset, it.partition, it.why)),
+    );
     let remaining = report.remaining.filter(|count| *count > 0);
     sentences.extend(remaining.map(|count| format!("Still to replay: {}", numbers::whole(count))));
     sentences.join(". ")

@@ -161,6 +161,8 @@ async fn a_queue_that_is_refused_leaves_nothing_behind() {
     queue.refuses("queue create table", 1, "compacted");
     queue.refuses("queue create new -c cleanup.policy=compact", 1, "compacted");
     queue.refuses("queue create closed", 1, "does not accept dead letters");
+    let twice = "queue create new --backoff 5s --group-config share.redelivery.backoff.ms=7";
+    queue.refuses(twice, 2, "both 7 and 5000");
     for options in ["--delivery-limit 1", "--group-config no.such.key=1", "-r 2"] {
         assert_ne!(queue.try_run(&format!("queue create new {options}")).code, Some(0));
     }
@@ -277,11 +279,69 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
         queue.post([letter(GROUP, TOPIC, 0, 0), mail, letter(GROUP, TOPIC, 0, 1)]).await;
         queue.run(fault);
         assert_eq!(queue.replay("").0, [1, 0, 1, 2], "{fault}");
+        let before = queue.client().read_as(&name(TOPIC), 1, Isolation::ReadUncommitted).await;
         queue.refuses("queue replay workers", 1, "--skip-failed");
+        let after = queue.client().read_as(&name(TOPIC), 1, Isolation::ReadUncommitted).await;
+        assert_eq!(after.expect("the jobs"), before.expect("the jobs"), "not even an aborted one");
         queue.run(cure);
         assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{cure}");
     }
     assert_eq!(queue.jobs(1).await.len(), 6);
+}
+
+/// Regression: a job behind an open transaction counted as gone, and a letter behind one was not counted at all.
+#[tokio::test]
+async fn an_open_transaction_ends_a_replay_without_a_loss() {
+    let queue = Queue::created("", |_| {}).await;
+    let options = ProducerOptions { transactional_id: Some("open".into()), ..Default::default() };
+    let producer = queue.client().producer(options).expect("a producer");
+    producer.init_transactions().await.expect("it has an id");
+    for topic in [TOPIC, LETTERS] {
+        producer.begin_transaction().expect("it begins");
+        producer.write(Record::new(name(topic), "undecided")).await.expect("it is written");
+        let empty = Record { value: None, ..letter(GROUP, TOPIC, 0, 1) };
+        queue.post([Record::new(name(TOPIC), "job"), empty]).await;
+        queue.refuses("queue replay workers --skip-failed", 1, "an open transaction holds back");
+        producer.abort_transaction().await.expect("it ends");
+        let has_ended =
+            || queue.try_run("queue replay workers --dry-run").code.filter(|it| *it == 0);
+        wait::until("the marker", LIMIT, has_ended).expect("it is written");
+        assert_eq!(queue.replay("").0, [1, 0, 0, 0], "{topic}");
+    }
+}
+
+#[tokio::test]
+async fn a_replay_counts_the_letters_that_were_deleted_before_it() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.post((0..4).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+    queue.replay("-n 1");
+    queue.run("topic trim dlq.jobs --offset 3 -y");
+    let (counts, report) = queue.replay("");
+    assert_eq!((counts, report["deleted"].as_i64()), ([1, 0, 0, 0], Some(2)));
+}
+
+#[tokio::test]
+async fn a_replay_says_that_a_share_group_has_the_name_of_its_position() {
+    let queue = Queue::created("", |_| {}).await;
+    for group in ["workers.replay", "workers.replay.kept"] {
+        queue.run(&format!("queue create jobs -g {group}"));
+        queue.refuses("queue replay workers", 1, &format!("\"{group}\", but a share group has"));
+        queue.run(&format!("group delete {group} -y"));
+    }
+    assert_eq!(queue.replay("").0, [0; 4]);
+}
+
+/// Regression: all jobs went into one transaction, which timed out again and again.
+#[tokio::test]
+#[ignore = "slow: it outlasts a transaction"]
+async fn a_replay_advances_under_a_low_quota() {
+    let queue = Queue::created("", |_| {}).await;
+    let padded = |number| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 1_000));
+    queue.post((0..300).map(padded)).await;
+    queue.run("quota set --topic jobs --produce 5KiB");
+    let output = queue.command("queue replay workers").output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(queue.replay("").0, [0; 4]);
 }
 
 /// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not take the next record there.

@@ -148,7 +148,7 @@ impl Create {
 
     /// Returns the settings that the group lacks. An option must not contradict one that it has, and a default yields to it.
     async fn missing_settings(&self, admin: &Admin, current: &Settings) -> Result<Values, Failure> {
-        let mut values = self.given();
+        let mut values = self.given()?;
         for (key, value) in &values {
             let Some(own) = current.own(key).filter(|own| own != value) else { continue };
             let (group, option) = (self.group(), shell_word(&format!("{key}={value}")).to_string());
@@ -174,7 +174,7 @@ impl Create {
     }
 
     /// Returns the group settings of the command line.
-    fn given(&self) -> Values {
+    fn given(&self) -> Result<Values, Failure> {
         let ms = |time: Option<DurationArg>| time.map(|time| time.0.as_millis().to_string());
         let options = [
             ("share.record.lock.duration.ms", ms(self.lock_duration)),
@@ -184,7 +184,14 @@ impl Create {
             ("share.key.order", self.key_order.then(|| "true".to_owned())),
         ];
         let options = options.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?)));
-        self.group_configs.iter().cloned().chain(options).collect()
+        let mut values = Values::new();
+        for (key, value) in self.group_configs.iter().cloned().chain(options) {
+            if let Some(other) = values.get(&key).filter(|other| **other != value) {
+                return Err(Failure::usage(format!("{key} is given as both {other} and {value}")));
+            }
+            values.insert(key, value);
+        }
+        Ok(values)
     }
 
     async fn configure(&self, admin: &Admin, values: &Values, is_check: bool) -> Result<(), Error> {

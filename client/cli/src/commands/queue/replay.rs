@@ -41,7 +41,7 @@ pub struct Replay {
     /// List and pass the letters that cannot be replayed, instead of stopping at the first one
     #[arg(long)]
     skip_failed: bool,
-    /// Partition of a job with a key; a job without one returns to its partition
+    /// Partition of a job with a key; name that of your producers if the topic has grown
     #[arg(long, value_enum, default_value_t)]
     partitioner: Partitioner,
     /// Only show what would happen
@@ -121,6 +121,7 @@ impl Replay {
             .fact("replayed", report.total())
             .fact("skipped", report.skipped)
             .fact("failed", report.failures.len())
+            .fact("deleted", report.deleted)
             .fact("remaining", report.remaining)
             .part("topics", topics)
             .part("failures", failures)
@@ -130,7 +131,7 @@ impl Replay {
         match error.code() {
             Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
                 Failure::failed(format!("the replay of group \"{}\" was stopped", self.group))
-                    .because("another replay has taken over, or a transaction has timed out")
+                    .because("another replay has taken over, or a transaction has timed out, as under a very low quota")
                     .advise("repeat the command when no other replay runs")
             }
             // The cause is in the cluster, not in the command line.

@@ -1,0 +1,27 @@
+//! The size of a round, which follows the speed of the rounds before it.
+//!
+//! A transaction that a quota slows down must still end before its timeout. The first round has a single job, so a replay that begins at
+//! a refused job does not write the later ones: groups with `read_uncommitted` would get them despite the abort.
+
+use std::time::Duration;
+
+const BYTES_MAX: usize = 1 << 20;
+/// The time above which a round is too slow.
+const TIME_MAX: Duration = Duration::from_secs(2);
+
+/// The bytes of jobs at which a round ends. Its last job may exceed them.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RoundSize(usize);
+
+impl RoundSize {
+    pub(super) const FIRST: Self = Self(1);
+
+    /// Returns the size that follows a round with these bytes, whose transaction took this long.
+    pub(super) fn after(bytes: usize, took: Duration) -> Self {
+        Self(if took > TIME_MAX { bytes / 2 } else { 2 * bytes }.clamp(1, BYTES_MAX))
+    }
+
+    pub(super) fn is_reached_by(self, bytes: usize) -> bool {
+        bytes >= self.0
+    }
+}
