@@ -1,5 +1,6 @@
 //! Which member gets a record, and when.
 
+use protocol::batch::batches;
 use protocol::ids::PartitionIndex;
 
 use super::*;
@@ -32,6 +33,17 @@ async fn a_member_gets_no_more_than_it_asks_for_and_not_the_rest_of_a_large_batc
         assert_eq!(acquired(&response), counted(offsets, 1));
         assert!(size(&response) < 200 * records, "{}", size(&response));
     }
+}
+
+#[tokio::test]
+async fn the_edge_of_a_long_response_is_sent_as_it_is_stored() {
+    let queue = Queue::start(&[("share.redelivery.backoff.ms", "1000")]).await;
+    (0..4).for_each(|_| queue.write(100));
+    let response = queue.join("ada").fetch(310, 60_000);
+    assert_eq!(acquired(&response), counted(0..310, 1));
+    let batches = results(&response).flat_map(|it| it.records.clone()).flat_map(batches);
+    let counts = batches.map(|batch| batch.expect("it is valid").header().record_count);
+    assert_eq!(Vec::from_iter(counts), [100; 4]);
 }
 
 #[tokio::test]

@@ -146,7 +146,12 @@ pub(super) async fn select(
         position = bytes.end;
         selected.extend((count > 0).then(|| (batch, bytes, is_sparse.then_some(ranges))));
     }
-    if selected.iter().all(|(.., sparse)| sparse.is_none()) {
+    let bytes_of = |is_sparse: bool| -> usize {
+        let alike = selected.iter().filter(|(.., sparse)| sparse.is_some() == is_sparse);
+        alike.map(|(_, bytes, _)| bytes.len()).sum()
+    };
+    // An exact fetch usually begins and ends within a batch. Such edges do not justify a copy of the whole response.
+    if bytes_of(true) <= bytes_of(false) {
         return match &selected[..] {
             [(_, first, _), .., (_, last, _)]
                 if selected.is_sorted_by(|one, next| one.1.end == next.1.start) =>
