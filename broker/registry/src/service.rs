@@ -171,7 +171,7 @@ impl Service {
         }
     }
 
-    /// Answers from the old copy if there is no leader. The copy may be outdated, so all requests except lookups by id wait for a failover.
+    /// Falls back to the old copy if there is no leader. That copy may be stale, so all requests except lookups by id wait for a failover.
     async fn fall_back(&self, job: &Arc<Job>, waited: Duration) -> Option<RegistryReply> {
         let is_due = job.request.is_by_id() || (!job.request.may_change() && waited >= FAILOVER);
         self.find(job, self.replica.current().filter(|_| is_due)?).await
