@@ -257,8 +257,8 @@ impl Error {
                 "check the broker's log; it may have stopped, or its listener may require TLS"
             }
             Self::TimedOut { .. } => {
-                "is the broker overloaded, or does a firewall drop packets? Use --timeout to wait \
-                 longer"
+                "is the broker overloaded, is a quota too low, or does a firewall drop packets? \
+                 Use --timeout to wait longer"
             }
             // The name may be valid: the code also protects the brokers' own topics. The message has the reason.
             Self::Refused { code: ErrorCode::InvalidTopicException, message: Some(_), .. } => {

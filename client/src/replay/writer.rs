@@ -11,8 +11,10 @@ use crate::error::Error;
 use crate::offsets::Committed;
 use crate::producer::{Compression, Producer, ProducerOptions, Record};
 
-/// The time for which a replay that was killed holds back the groups that read only committed records.
-const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The shortest transaction timeout. A replay that was killed holds back `read_committed` groups until its transaction times out.
+const TIMEOUT_MIN: Duration = Duration::from_secs(30);
+/// The longest one, which is the default of `transaction.max.timeout.ms`.
+const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 /// The producer's own limit for a record. The reader and the topic have lower ones.
 const RECORD_BYTES_MAX: usize = 1 << 28;
 
@@ -27,10 +29,12 @@ pub(super) struct Writer<'a> {
 impl<'a> Writer<'a> {
     /// Fences any other replay of the group, and aborts its transaction.
     pub(super) async fn fence(admin: &'a Admin, group: &'a str) -> Result<Self, Error> {
+        // A round has at least one job, and a quota can make that one arbitrarily slow.
+        let timeout = admin.cluster().options().operation_timeout.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
         let options = ProducerOptions {
             transactional_id: Some(position_group(group)),
-            transaction_timeout: TRANSACTION_TIMEOUT,
-            delivery_timeout: TRANSACTION_TIMEOUT,
+            transaction_timeout: timeout,
+            delivery_timeout: timeout,
             // A job may have fitted into its topic only because it was compressed.
             compression: Compression::Zstd,
             request_bytes: RECORD_BYTES_MAX,

@@ -344,6 +344,18 @@ async fn a_replay_advances_under_a_low_quota() {
     assert_eq!(queue.replay("").0, [0; 4]);
 }
 
+/// Regression: the transaction timed out after 30 seconds, whatever `--timeout` said. An hour is more than brokers allow.
+#[tokio::test]
+#[ignore = "slow: it outlasts a transaction"]
+async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 300_000))]).await;
+    queue.run("quota set --topic jobs --produce 5KiB");
+    let output = queue.command("queue replay workers --timeout 1h").output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(queue.replay("").0, [0; 4]);
+}
+
 /// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not take the next record there.
 async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut Queue)) {
     let mut queue = Queue::created(WITHOUT_CONTENT, |_| {}).await;

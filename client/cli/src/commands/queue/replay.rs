@@ -44,7 +44,7 @@ pub struct Replay {
     /// Partition of a job with a key; name that of your producers if the topic has grown
     #[arg(long, value_enum, default_value_t)]
     partitioner: Partitioner,
-    /// Only show what would happen
+    /// Only count the jobs for each topic, which may still refuse them
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -132,7 +132,7 @@ impl Replay {
             Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
                 Failure::failed(format!("the replay of group \"{}\" was stopped", self.group))
                     .because("another replay has taken over, or a transaction has timed out, as under a very low quota")
-                    .advise("repeat the command when no other replay runs")
+                    .advise("repeat the command when no other replay runs; under a quota, raise it or --timeout")
             }
             // The cause is in the cluster, not in the command line.
             _ if error.kind() == Kind::Invalid => Failure::failed(error.to_string()),
