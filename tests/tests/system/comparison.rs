@@ -68,6 +68,8 @@ fn run_briefly(suite: &str) {
     let mut compare = Command::new(workspace().join("bench/compare"));
     compare.args([suite, "--brief", "--program"]).arg(binary().expect("the binary"));
     compare.arg("--null-broker").arg(null_broker());
+    // A broker would take this variable for a setting.
+    compare.env_remove("SAPWOOD_BINARY");
     let output = ran("bench/compare", &mut compare, LIMIT).expect("the suite runs");
     let rows = output.lines().filter(|line| line.starts_with('|'));
     assert!(rows.count() > 2, "the table has no figures\n{output}");

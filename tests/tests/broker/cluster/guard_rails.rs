@@ -95,14 +95,16 @@ fn doctor_warns_of_a_loopback_address_if_the_cluster_is_reached_at_another() {
 fn doctor_warns_of_a_broker_with_far_too_many_partitions() {
     let broker = Sapwood::start().expect("a broker");
     let at = broker.address().to_string();
-    let create = |name| run_sapwood(&at, &format!("topic create {name} -p 7000 --timeout 5m"));
-    let is_warned = || {
-        doctor(&at).iter().any(|row| row.starts_with("partitions of broker 1 | warning | 21000"))
-    };
-    create("first").expect("a topic");
+    let tolerated = 2 * client::warnings::REPLICAS_PER_BROKER;
+    for number in 0..20 {
+        let words = format!("topic create wide-{number} -p {} --timeout 5m", tolerated / 20);
+        run_sapwood(&at, &words).expect("a topic");
+    }
     assert!(!doctor(&at).iter().any(|row| row.starts_with("partitions of")));
-    create("second").and_then(|_| create("third")).expect("two more topics");
-    assert!(is_warned(), "{:#?}", doctor(&at));
+    run_sapwood(&at, "topic create last -p 1 --timeout 5m").expect("a topic");
+    let (rows, warning) =
+        (doctor(&at), format!("partitions of broker 1 | warning | {}", tolerated + 1));
+    assert!(rows.iter().any(|row| row.starts_with(&warning)), "{rows:#?}");
 }
 
 /// Previously, the surviving broker's stale metadata made every partition look healthy.
