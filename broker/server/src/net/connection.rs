@@ -108,6 +108,8 @@ pub(crate) struct Connection<S> {
     /// The reason to close the connection once all earlier responses are sent.
     refusal: Option<Closed>,
     metrics: Arc<ListenerMetrics>,
+    /// Becomes true when the broker stops.
+    shutdown: watch::Receiver<bool>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
@@ -118,6 +120,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         permit: ConnectionPermit,
         logins: Account,
         metrics: Arc<ListenerMetrics>,
+        shutdown: watch::Receiver<bool>,
     ) -> Self {
         let now = Instant::now();
         let due = now + limits.first_request;
@@ -145,11 +148,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             timer: Box::pin(tokio::time::sleep_until(due.min(now + limits.idle))),
             refusal: None,
             metrics,
+            shutdown,
         }
     }
 
     /// Serves the client until the connection ends, and returns the reason.
-    pub(crate) async fn serve(mut self, mut shutdown: watch::Receiver<bool>) -> Closed {
+    pub(crate) async fn serve(mut self) -> Closed {
+        let mut shutdown = self.shutdown.clone();
         let stopping = shutdown.wait_for(|stop| *stop);
         let mut stopping = pin!(stopping);
         let turn = |cx: &mut Context<'_>| {
@@ -457,8 +462,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent meanwhile.
     fn pause(&mut self) {
         if let Some(pause) = self.requests.take_pause() {
+            // A pause can last for minutes, and a stopping broker waits for everything in flight.
+            let mut shutdown = self.shutdown.clone();
             let paused = RawResponse::Running(Box::pin(async move {
-                tokio::time::sleep(pause).await;
+                drop(tokio::time::timeout(pause, shutdown.wait_for(|stop| *stop)).await);
                 RawResponse::Nothing
             }));
             self.in_flight.push(paused, 0);

@@ -180,9 +180,16 @@ pub(crate) fn spawn_connection<S>(
         if !delay.is_zero() {
             drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
         }
-        let connection =
-            Connection::new(stream, requests, limits, permit, logins, Arc::clone(&metrics));
-        let closed = scheduler.serve(origin, pin!(connection.serve(shutdown))).await;
+        let connection = Connection::new(
+            stream,
+            requests,
+            limits,
+            permit,
+            logins,
+            Arc::clone(&metrics),
+            shutdown,
+        );
+        let closed = scheduler.serve(origin, pin!(connection.serve())).await;
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
         report(address, &closed);

@@ -191,3 +191,13 @@ async fn a_fetch_leaves_out_a_throttled_topic_and_serves_the_others() {
     let usage = pipeline.await_row("quota list --usage", |row| row["entity"] == "topic slow");
     assert!(usage["throttled_ms"].as_i64() > Some(0), "{usage}");
 }
+
+/// Regression: the broker waited for the end of the pause, or for `shutdown.timeout.ms`.
+#[tokio::test]
+async fn a_throttled_producer_does_not_hold_up_a_stop() {
+    let mut pipeline = Pipeline::start_with(|it| _ = it.set("shutdown.timeout.ms", "3600000"));
+    pipeline.run("topic create slow");
+    pipeline.run("quota set --topic slow --produce 1kB");
+    pipeline.write("slow", 1, 900_000).await;
+    assert!(pipeline.0.stop().expect("it stops").success());
+}

@@ -60,9 +60,10 @@ async fn serve(node: &Node, stream: DuplexStream) -> Closed {
     let peer = ClientConnection::new(address, "PLAINTEXT".into(), Arc::default());
     let (origin, logins) = (peer.origin(), broker.accounts().of(&peer.tenant()));
     let requests = Box::new((Dispatcher::new(Arc::clone(broker)), peer));
-    let connection = Connection::new(stream, requests, LENIENT, permit, logins, Arc::default());
     let (_shutdown, stopping) = watch::channel(false);
-    broker.scheduler().serve(origin, Box::pin(connection.serve(stopping))).await
+    let connection =
+        Connection::new(stream, requests, LENIENT, permit, logins, Arc::default(), stopping);
+    broker.scheduler().serve(origin, Box::pin(connection.serve())).await
 }
 
 struct Client(DuplexStream);

@@ -79,10 +79,17 @@ fn serve_at_cost_of(
     let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
     let origin = Origin::new(Ipv4Addr::LOCALHOST.into());
     let (shutdown, stopping) = watch::channel(false);
-    let connection =
-        Connection::new(server, Box::new(requests), limits, permit, logins, Arc::default());
+    let connection = Connection::new(
+        server,
+        Box::new(requests),
+        limits,
+        permit,
+        logins,
+        Arc::default(),
+        stopping,
+    );
     let closed = tokio::spawn(async move {
-        FairScheduler::for_runtime().serve(origin, connection.serve(stopping)).await
+        FairScheduler::for_runtime().serve(origin, connection.serve()).await
     });
     Served { client, closed, _shutdown: shutdown }
 }
