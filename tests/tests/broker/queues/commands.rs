@@ -5,7 +5,7 @@ use std::process::{Child, Stdio};
 use client::admin::Isolation;
 use client::producer::{Compression, ProducerOptions};
 use protocol::ids::PartitionIndex;
-use sapwood_tests::process::{CmdOutput, sapwood_command};
+use sapwood_tests::process::{CmdOutput, sapwood_command, signal};
 use serde_json::Value;
 
 use super::*;
@@ -415,6 +415,30 @@ async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
     let [replayed, ..] = queue.replay("").0;
     assert!((1..3_000).contains(&replayed), "{replayed}");
     queue.assert_replayed_once_and_in_order().await;
+}
+
+#[tokio::test]
+async fn a_signal_aborts_the_transaction_of_a_replay() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
+    queue.run("quota set --client slow --produce 1kB");
+    let mut command = queue.command("queue replay workers -X client.id=slow --timeout 15m");
+    let slow = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
+    let transaction = || queue.try_run("txn describe workers.replay").out;
+    wait::until("the job", LIMIT, || transaction().contains(TOPIC).then_some(()))
+        .expect("it is written");
+    signal::interrupt(slow.id());
+    let error = String::from_utf8(slow.wait_with_output().expect("it ends").stderr).expect("text");
+    assert!(!transaction().contains("Ongoing"), "{error}");
+    assert!(error.contains("the replay was interrupted"), "{error}");
+    assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+}
+
+#[tokio::test]
+async fn a_replay_names_the_setting_that_limits_its_timeout() {
+    let queue = Queue::created("", |it| _ = it.set("transaction.max.timeout.ms", "60000")).await;
+    queue.refuses("queue replay workers --timeout 2m", 1, "raise transaction.max.timeout.ms");
+    assert_eq!(queue.replay("--timeout 1m").0, [0; 4]);
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ use crate::brokers::BrokerArgs;
 use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page, counted};
+use crate::signals::Signals;
 use crate::terminal::note;
 
 /// The number of failures at which a replay ends.
@@ -69,12 +70,12 @@ enum Partitioner {
 impl Replay {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut report = Report::default();
-        let result = self.plan().run(&self.brokers.admin()?, &mut report).await;
+        let result = self.replay(&mut report).await;
         if report.remaining.is_some() {
             self.output.print_page(out, &self.page(&report))?;
             out.flush()?;
         }
-        result.map_err(|error| self.failure(error))?;
+        result?;
         if self.dry_run {
             note("nothing was changed");
         }
@@ -86,6 +87,33 @@ impl Replay {
             true => "note their offsets: they stay in their topic, but --skip-failed passes them for good",
             false => "a replay stops there: remove the cause and repeat it, or pass such letters with --skip-failed",
         }))
+    }
+
+    /// Replays until the end, or until a signal arrives.
+    async fn replay(&self, report: &mut Report) -> Result<(), Failure> {
+        let (plan, admin) = (self.plan(), self.brokers.admin()?);
+        let mut signals = Signals::with_hangup();
+        tokio::select! {
+            result = plan.run(&admin, report) => return result.map_err(|error| self.failure(error)),
+            _ = signals.next() => {}
+        }
+        if report.remaining.is_some() && !self.dry_run {
+            self.abort(&mut signals).await.map_err(|failure| {
+                failure
+                    .so("the replay may have left a transaction open, which holds back the queue")
+                    .advise("repeat the command, or use `sapwood txn terminate`")
+            })?;
+        }
+        Err(Failure::failed("the replay was interrupted").advise("repeat the command to continue"))
+    }
+
+    /// Aborts the open transaction. It uses new connections, because a quota may have paused those of the replay.
+    async fn abort(&self, signals: &mut Signals) -> Result<(), Failure> {
+        let (admin, id) = (self.brokers.admin()?, replay::position_group(&self.group));
+        tokio::select! {
+            fenced = admin.fence_producer(&id) => fenced.map_err(Failure::from),
+            _ = signals.next() => Err(Failure::failed("a second signal has interrupted the abort")),
+        }
     }
 
     fn plan(&self) -> replay::Replay {
@@ -134,6 +162,9 @@ impl Replay {
                     .because("another replay has taken over, or a transaction has timed out, as under a very low quota")
                     .advise("repeat the command when no other replay runs; under a quota, raise it or --timeout")
             }
+            Some(ErrorCode::InvalidTransactionTimeout) => Failure::failed("the brokers refuse the timeout of the replay's transactions")
+                .because("it follows --timeout, and is at least 30 seconds")
+                .advise("lower --timeout, or raise transaction.max.timeout.ms on the brokers"),
             // The cause is in the cluster, not in the command line.
             _ if error.kind() == Kind::Invalid => Failure::failed(error.to_string()),
             _ => error.into(),
