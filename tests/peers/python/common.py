@@ -165,11 +165,14 @@ def main(scenarios):
         lines = [Line(int(seq), key, text) for seq, key, text in (row.rstrip("\n").split("\t") for row in file)]
     log = Log()
     for name in names:
+        log.lines.clear()
         started = time.monotonic()
         try:
             scenarios[name](bootstrap, lines, prefix + name)
             print(f"ok {name} {time.monotonic() - started:.1f} s", flush=True)
         except Exception as error:
             traceback.print_exc(limit=8)
-            reason = " | ".join([f"{type(error).__name__}: {error}", *log.lines[-3:]]).replace("\n", " ")
+            # The first warnings name the cause. The last ones may only say that a retry ran out of time.
+            warnings = log.lines[:3] + log.lines[3:][-3:]
+            reason = " | ".join([f"{type(error).__name__}: {error}", *warnings]).replace("\n", " ")
             print(f"fail {name} {reason}", flush=True)
