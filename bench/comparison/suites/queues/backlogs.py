@@ -71,7 +71,7 @@ def flat_out(broker, prefix=""):
     fill(broker, BACKLOG)
     warm_up(broker, lambda: drain(broker, "warm-up", "-c", 10))
     runs = [drain(broker, f"{prefix}{count} flat out", "-c", count) for count in group_sizes()]
-    # A broker that rounds a fetch up to whole batches gives 600 records for the default of 500. Here, every broker gives 600.
+    # A broker that rounds a fetch up to whole batches gives 600 records for the default of 500. This run asks for 600.
     runs += [drain(broker, f"{prefix}1 flat out, 600 at a time", "-c", 1, "--take", 600)]
     runs += [drain_with_java(broker, f"{prefix}Java, {count} flat out", count) for count in group_sizes()]
     return {key: value for figures in runs for key, value in figures.items()}
