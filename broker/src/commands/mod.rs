@@ -60,7 +60,7 @@ fn run_with_output(run: impl FnOnce(&mut (dyn Write + Send)) -> Result<(), Failu
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if failure.exit() != Exit::Done {
-                eprintln!("{failure}");
+                cli::terminal::print_error(&failure);
             }
             failure.exit().into()
         }

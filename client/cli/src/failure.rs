@@ -11,6 +11,8 @@ use client::nearest;
 use client::settings::InvalidSetting;
 use client::untrusted::printable_lines;
 
+use crate::terminal::print_error;
+
 /// The exit code of a command, for scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -227,7 +229,7 @@ impl Outcome {
     pub(super) fn failed(&mut self, failure: Failure) {
         match &self.first {
             None => self.first = Some(failure),
-            Some(_) => eprintln!("{failure}"),
+            Some(_) => print_error(failure),
         }
     }
 

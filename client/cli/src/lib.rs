@@ -108,7 +108,7 @@ pub fn usage_exit(words: &[OsString]) -> Exit {
 
 fn report(failure: &Failure) -> ExitCode {
     if !failure.is_silent() {
-        eprintln!("{failure}");
+        terminal::print_error(failure);
     }
     failure.exit().into()
 }

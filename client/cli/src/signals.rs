@@ -26,7 +26,7 @@ impl Signals {
         }
     }
 
-    /// Also listens for SIGHUP, except under `nohup`. Only the first one counts, because a terminal that closes may cause several.
+    /// Also listens for SIGHUP, except under `nohup`. It counts only as the first signal, so a terminal that closes never interrupts a cleanup.
     pub fn with_hangup() -> Self {
         let hangup = if may_ignore_hangup() { None } else { signal(SignalKind::hangup()).ok() };
         Self { hangup, ..Self::new() }
@@ -34,14 +34,13 @@ impl Signals {
 
     /// Waits for the next signal, and returns its exit code.
     pub async fn next(&mut self) -> u8 {
-        tokio::select! {
+        let code = tokio::select! {
             () = received(self.interrupt.as_mut()) => INTERRUPTED,
             () = received(self.terminate.as_mut()) => TERMINATED,
-            () = received(self.hangup.as_mut()) => {
-                self.hangup = None;
-                HUNG_UP
-            }
-        }
+            () = received(self.hangup.as_mut()) => HUNG_UP,
+        };
+        self.hangup = None;
+        code
     }
 }
 

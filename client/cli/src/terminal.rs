@@ -4,7 +4,7 @@
 
 use std::ffi::OsString;
 use std::fmt::Display;
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::sync::OnceLock;
 
 use clap::{Args, ColorChoice, ValueEnum};
@@ -77,8 +77,13 @@ fn uses_colors(stream: &impl IsTerminal) -> bool {
 /// Prints a note to standard error, unless notes are disabled.
 pub fn note(text: impl Display) {
     if !is_quiet() {
-        eprintln!("{}", printable_lines(text));
+        print_error(text);
     }
+}
+
+/// Prints to standard error. Unlike `eprintln!`, it does not panic if the terminal has closed, so the command can still clean up.
+pub fn print_error(text: impl Display) {
+    drop(writeln!(io::stderr(), "{}", printable_lines(text)));
 }
 
 /// Returns the colour choice for help and usage errors, which are printed before the arguments have been parsed.

@@ -8,6 +8,7 @@ use clap::Args;
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Tone, paint, terminal_height};
+use crate::terminal::print_error;
 
 /// The arguments of a command that can be repeated.
 #[derive(Clone, Copy, Debug, Args)]
@@ -45,7 +46,7 @@ impl WatchArgs {
             match result {
                 Ok(ControlFlow::Break(())) => return Ok(()),
                 Ok(ControlFlow::Continue(())) => {}
-                Err(failure) => eprintln!("{failure}"),
+                Err(failure) => print_error(failure),
             }
             tokio::time::sleep(self.interval.0).await;
         }

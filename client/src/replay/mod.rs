@@ -87,6 +87,16 @@ impl Replay {
     /// Replays the letters that exist now. After an error, the report has what was done before it.
     #[boxed]
     pub async fn run(&self, admin: &Admin, report: &mut Report) -> Result<(), Error> {
+        self.start(admin, report).await?.replay_all().await
+    }
+
+    /// Fences any earlier replay and finds the position. A caller that may interrupt the replay uses this instead of [`Replay::run`].
+    #[boxed]
+    pub async fn start<'a>(
+        &'a self,
+        admin: &'a Admin,
+        report: &'a mut Report,
+    ) -> Result<Run<'a>, Error> {
         let topic = dead_letter_topic(admin, &self.group).await?;
         let source = Source::new(admin, self, &topic).await?;
         // The position is final only after an earlier replay has been fenced.
@@ -98,8 +108,7 @@ impl Replay {
         if !self.from_start {
             report.deleted = backlog.resume(admin, &self.group, writer.is_some()).await?;
         }
-        let mut run = Run { plan: self, source, writer, backlog, report };
-        run.replay_all().await
+        Ok(Run { plan: self, source, writer, backlog, report })
     }
 
     fn is_over(&self, replayed: usize, failures: usize) -> bool {
@@ -130,7 +139,8 @@ impl Report {
 }
 
 /// A replay that has begun.
-struct Run<'a> {
+#[derive(Debug)]
+pub struct Run<'a> {
     plan: &'a Replay,
     source: Source<'a>,
     /// `None` in a dry run.
@@ -140,7 +150,9 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    async fn replay_all(&mut self) -> Result<(), Error> {
+    /// Replays the letters that existed at the start. If the future is dropped, call [`Run::abort`].
+    #[boxed]
+    pub async fn replay_all(&mut self) -> Result<(), Error> {
         self.report.remaining = Some(self.backlog.offsets());
         if let Some(writer) = &self.writer {
             writer.begin(&self.backlog.position()).await?;
@@ -159,6 +171,14 @@ impl Run<'_> {
         }
         match &self.writer {
             Some(writer) => writer.end(&self.backlog.position()).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Aborts the open transaction, which would hold back `read_committed` groups. A replay that has taken over continues.
+    pub async fn abort(self) -> Result<(), Error> {
+        match self.writer {
+            Some(writer) => writer.abort().await,
             None => Ok(()),
         }
     }

@@ -73,6 +73,11 @@ impl<'a> Writer<'a> {
         Err(aborted.err().filter(|_| is_refusal(&error)).unwrap_or(error))
     }
 
+    /// Aborts the transaction of a commit that was cancelled.
+    pub(super) async fn abort(self) -> Result<(), Error> {
+        self.producer.fence_own_epoch().await
+    }
+
     async fn write(&self, jobs: Vec<Record>, position: &Committed) -> Result<(), Error> {
         let (mut deliveries, mut errors) = (Vec::new(), Vec::new());
         for job in jobs {

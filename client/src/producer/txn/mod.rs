@@ -26,6 +26,7 @@ mod tests;
 use super::batch::Batch;
 use super::{Producer, Shared, State};
 use crate::boxed;
+use crate::cluster::Cluster;
 use crate::consumer::GroupMetadata;
 use crate::error::Error;
 use crate::offsets::Committed;
@@ -110,6 +111,23 @@ impl Producer {
             Ok(_) | Err(_) => coordinator.init(Some(session.identity)).await,
         };
         self.transaction(|transaction| transaction.ended(ended))
+    }
+
+    /// Ends the producer's epoch, which aborts its transaction unless the commit has reached the coordinator (KIP-360).
+    ///
+    /// Unlike [`Producer::abort_transaction`], it does not wait for the requests in flight. It does not affect a producer
+    /// that has taken over the `transactional.id`.
+    #[boxed]
+    pub(crate) async fn fence_own_epoch(self) -> Result<(), Error> {
+        let identity = self.transaction(|transaction| Ok(transaction.identity()))?;
+        let Some(identity) = identity else { return Ok(()) };
+        // A quota may have paused the existing connections.
+        let cluster = &Cluster::lazily(self.shared.cluster.options().clone());
+        let coordinator = Coordinator { cluster, ..self.coordinator()? };
+        match coordinator.init(Some(identity)).await {
+            Err(error) if error.code() != Some(ErrorCode::ProducerFenced) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Waits until all records and offsets of the transaction have been written or have failed.

@@ -1,5 +1,6 @@
 //! `sapwood queue create` and `sapwood queue replay`.
 
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 
 use client::admin::Isolation;
@@ -418,19 +419,37 @@ async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
 }
 
 #[tokio::test]
-async fn a_signal_aborts_the_transaction_of_a_replay() {
+async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
     let queue = Queue::created("", |_| {}).await;
     queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
-    queue.run("quota set --client slow --produce 1kB");
-    let mut command = queue.command("queue replay workers -X client.id=slow --timeout 15m");
-    let slow = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
-    let transaction = || queue.try_run("txn describe workers.replay").out;
-    wait::until("the job", LIMIT, || transaction().contains(TOPIC).then_some(()))
-        .expect("it is written");
-    signal::interrupt(slow.id());
-    let error = String::from_utf8(slow.wait_with_output().expect("it ends").stderr).expect("text");
-    assert!(!transaction().contains("Ongoing"), "{error}");
+    let transaction = || queue.try_run("txn describe workers.replay -o json").out;
+    // A quota stalls each replay after it has written the job. The timeout tells their transactions apart.
+    let [first, mut second] = [840_000, 900_000].map(|ms| {
+        queue.run(&format!("quota set --client slow-{ms} --produce 1kB"));
+        let words = format!("queue replay workers -X client.id=slow-{ms} --timeout {ms}ms");
+        let child = queue.command(&words).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+        let has_job = || {
+            let it: Value = serde_json::from_str(&transaction()).ok()?;
+            (it[0]["timeout_ms"] == ms && it.to_string().contains(TOPIC)).then_some(())
+        };
+        wait::until("the job", LIMIT, has_job).expect("it is written");
+        child.expect("it starts")
+    });
+    signal::interrupt(first.id());
+    let error = String::from_utf8(first.wait_with_output().expect("it ends").stderr).expect("text");
     assert!(error.contains("the replay was interrupted"), "{error}");
+    assert!(transaction().contains("Ongoing"), "{}", transaction());
+
+    // The terminal closes while the abort waits for the broker.
+    signal::freeze(queue.broker.pid());
+    signal::interrupt(second.id());
+    let notice = BufReader::new(second.stderr.take().expect("a pipe")).lines().next();
+    assert!(notice.expect("a line").expect("text").contains("aborting"));
+    drop(second.stdout.take());
+    signal::hang_up(second.id());
+    signal::thaw(queue.broker.pid());
+    assert_eq!(second.wait().expect("it ends").code(), Some(1));
+    assert!(transaction().contains("Empty"), "{}", transaction());
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
 }
 

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::{Args, ValueEnum};
 use client::error::Kind;
-use client::replay::{self, Partitioning, Report};
+use client::replay::{self, Partitioning, Report, Run};
 use protocol::ErrorCode;
 
 use crate::brokers::BrokerArgs;
@@ -71,16 +71,14 @@ impl Replay {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut report = Report::default();
         let result = self.replay(&mut report).await;
-        if report.remaining.is_some() {
-            self.output.print_page(out, &self.page(&report))?;
-            out.flush()?;
-        }
+        // A closed output must not hide a failure of the replay.
+        let printed = self.print(out, &report);
         result?;
         if self.dry_run {
             note("nothing was changed");
         }
         if report.failures.is_empty() {
-            return Ok(());
+            return printed;
         }
         let letters = counted(report.failures.len(), "dead letter");
         Err(Failure::failed(format!("cannot replay {letters}")).advise(match self.skip_failed {
@@ -93,27 +91,18 @@ impl Replay {
     async fn replay(&self, report: &mut Report) -> Result<(), Failure> {
         let (plan, admin) = (self.plan(), self.brokers.admin()?);
         let mut signals = Signals::with_hangup();
+        let mut run = tokio::select! {
+            run = plan.start(&admin, report) => run.map_err(|error| self.failure(error))?,
+            _ = signals.next() => return Err(interrupted()),
+        };
         tokio::select! {
-            result = plan.run(&admin, report) => return result.map_err(|error| self.failure(error)),
+            result = run.replay_all() => return result.map_err(|error| self.failure(error)),
             _ = signals.next() => {}
         }
-        if report.remaining.is_some() && !self.dry_run {
-            self.abort(&mut signals).await.map_err(|failure| {
-                failure
-                    .so("the replay may have left a transaction open, which holds back the queue")
-                    .advise("repeat the command, or use `sapwood txn terminate`")
-            })?;
+        if !self.dry_run {
+            abort(run, &mut signals).await?;
         }
-        Err(Failure::failed("the replay was interrupted").advise("repeat the command to continue"))
-    }
-
-    /// Aborts the open transaction. It uses new connections, because a quota may have paused those of the replay.
-    async fn abort(&self, signals: &mut Signals) -> Result<(), Failure> {
-        let (admin, id) = (self.brokers.admin()?, replay::position_group(&self.group));
-        tokio::select! {
-            fenced = admin.fence_producer(&id) => fenced.map_err(Failure::from),
-            _ = signals.next() => Err(Failure::failed("a second signal has interrupted the abort")),
-        }
+        Err(interrupted())
     }
 
     fn plan(&self) -> replay::Replay {
@@ -133,6 +122,13 @@ impl Replay {
             batch_bytes_max: BATCH_BYTES_MAX,
             deadline: None,
         }
+    }
+
+    fn print(&self, out: &mut (dyn Write + Send), report: &Report) -> Result<(), Failure> {
+        if report.remaining.is_some() {
+            self.output.print_page(out, &self.page(report))?;
+        }
+        Ok(out.flush()?)
     }
 
     fn page(&self, report: &Report) -> Page {
@@ -157,7 +153,8 @@ impl Replay {
 
     fn failure(&self, error: client::Error) -> Failure {
         match error.code() {
-            Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
+            // A commit gets the last one if the coordinator has aborted its transaction, but not yet admitted the next replay.
+            Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionAbortable) => {
                 Failure::failed(format!("the replay of group \"{}\" was stopped", self.group))
                     .because("another replay has taken over, or a transaction has timed out, as under a very low quota")
                     .advise("repeat the command when no other replay runs; under a quota, raise it or --timeout")
@@ -170,4 +167,21 @@ impl Replay {
             _ => error.into(),
         }
     }
+}
+
+async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {
+    note("aborting the transaction; press Ctrl-C again to exit at once");
+    let aborted = tokio::select! {
+        aborted = run.abort() => aborted.map_err(Failure::from),
+        _ = signals.next() => Err(Failure::failed("a second signal has interrupted the abort")),
+    };
+    aborted.map_err(|failure| {
+        failure
+            .so("the replay may have left a transaction open, which holds back the queue")
+            .advise("repeat the command, or use `sapwood txn terminate`")
+    })
+}
+
+fn interrupted() -> Failure {
+    Failure::failed("the replay was interrupted").advise("repeat the command to continue")
 }

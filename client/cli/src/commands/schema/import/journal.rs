@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use client::untrusted::printable_lines;
-
 use crate::failure::Failure;
 use crate::output::counted;
+use crate::terminal::print_error;
 
 /// Prints each change, and each conflict once.
 pub(super) struct Journal<'a> {
@@ -38,7 +37,7 @@ impl<'a> Journal<'a> {
     pub(super) fn conflict(&mut self, what: &str, why: &str) {
         let conflict = format!("conflict: {what}: {why}");
         if !self.conflicts.contains(&conflict) {
-            eprintln!("{}", printable_lines(&conflict));
+            print_error(&conflict);
         }
         self.new_conflicts.insert(conflict);
     }

@@ -18,7 +18,7 @@ use super::setting::Setting;
 use crate::Signals;
 use crate::args::DurationArg;
 use crate::failure::Failure;
-use crate::terminal::note;
+use crate::terminal::{note, print_error};
 use journal::Journal;
 use settings::{Findings, Settings};
 use snapshot::Snapshot;
@@ -80,7 +80,7 @@ impl Import {
             _ = signals.next() => Err(stopped()),
         };
         if let (Err(_), Err(failure)) = (&copied, &restored) {
-            eprintln!("{failure}");
+            print_error(failure);
         }
         copied.and(restored)?;
         importer.journal.finish()
@@ -99,10 +99,10 @@ impl Import {
             if failure.is_silent() {
                 return Err(failure);
             }
-            eprintln!("{failure}");
+            print_error(failure);
             importer.journal.note_failure();
             if let Err(failure) = importer.target.restore_modes().await {
-                eprintln!("{failure}");
+                print_error(failure);
             }
         }
     }
