@@ -42,6 +42,11 @@ impl Signals {
         self.hangup = None;
         code
     }
+
+    /// Waits for Ctrl-C only. It may cut a cleanup short, unlike SIGTERM, which `timeout` sends twice.
+    pub(crate) async fn interrupt(&mut self) {
+        received(self.interrupt.as_mut()).await;
+    }
 }
 
 async fn received(signal: Option<&mut Signal>) {

@@ -440,17 +440,27 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
     assert!(error.contains("the replay was interrupted"), "{error}");
     assert!(transaction().contains("Ongoing"), "{}", transaction());
 
-    // The terminal closes while the abort waits for the broker.
+    // The terminal closes, and more signals arrive, while the abort waits for the broker.
     signal::freeze(queue.broker.pid());
     signal::interrupt(second.id());
     let notice = BufReader::new(second.stderr.take().expect("a pipe")).lines().next();
     assert!(notice.expect("a line").expect("text").contains("aborting"));
     drop(second.stdout.take());
     signal::hang_up(second.id());
+    signal::terminate(second.id());
     signal::thaw(queue.broker.pid());
     assert_eq!(second.wait().expect("it ends").code(), Some(1));
     assert!(transaction().contains("Empty"), "{}", transaction());
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
+}
+
+#[tokio::test]
+async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.post((0..3).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+    let output = queue.try_run("queue replay workers --from-start -n 1");
+    assert!(output.err.contains("omit --from-start"), "{output:?}");
+    assert_eq!(queue.replay("").0, [2, 0, 0, 0]);
 }
 
 #[tokio::test]

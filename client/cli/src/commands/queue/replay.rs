@@ -74,9 +74,6 @@ impl Replay {
         // A closed output must not hide a failure of the replay.
         let printed = self.print(out, &report);
         result?;
-        if self.dry_run {
-            note("nothing was changed");
-        }
         if report.failures.is_empty() {
             return printed;
         }
@@ -101,6 +98,7 @@ impl Replay {
         }
         if !self.dry_run {
             abort(run, &mut signals).await?;
+            note("the report may omit the letters of the last round");
         }
         Err(interrupted())
     }
@@ -125,10 +123,15 @@ impl Replay {
     }
 
     fn print(&self, out: &mut (dyn Write + Send), report: &Report) -> Result<(), Failure> {
-        if report.remaining.is_some() {
-            self.output.print_page(out, &self.page(report))?;
+        let Some(remaining) = report.remaining else { return Ok(()) };
+        self.output.print_page(out, &self.page(report))?;
+        out.flush()?;
+        if self.dry_run {
+            note("nothing was changed");
+        } else if self.from_start && report.total() > 0 && remaining > 0 {
+            note("omit --from-start when you repeat the command, or these jobs are replayed again");
         }
-        Ok(out.flush()?)
+        Ok(())
     }
 
     fn page(&self, report: &Report) -> Page {
@@ -173,7 +176,7 @@ async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {
     note("aborting the transaction; press Ctrl-C again to exit at once");
     let aborted = tokio::select! {
         aborted = run.abort() => aborted.map_err(Failure::from),
-        _ = signals.next() => Err(Failure::failed("a second signal has interrupted the abort")),
+        () = signals.interrupt() => Err(Failure::failed("Ctrl-C has interrupted the abort")),
     };
     aborted.map_err(|failure| {
         failure

@@ -76,8 +76,8 @@ impl Import {
         };
         let restored = tokio::select! {
             restored = importer.target.restore_modes() => restored,
-            // A second signal ends the wait for a registry that is down.
-            _ = signals.next() => Err(stopped()),
+            // Ctrl-C ends the wait for a registry that is down.
+            () = signals.interrupt() => Err(stopped()),
         };
         if let (Err(_), Err(failure)) = (&copied, &restored) {
             print_error(failure);
