@@ -92,7 +92,10 @@ fn has_value(keys: &Keys, key: &str) -> bool {
 
 /// Reads the store as a restore does. Returns `None` unless its runs are one sequence from the start of the log.
 fn replay(folder: &Folder) -> Option<(Vec<Run>, Keys)> {
-    let (names, mut keys, mut end) = (folder.run_names(), Keys::new(), Offset::ZERO);
+    let (mut names, mut keys, mut end) = (folder.run_names(), Keys::new(), Offset::ZERO);
+    // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller run counts.
+    names.sort_by_key(|it| (it.run.first, it.run.end, it.run.bytes));
+    names.dedup_by_key(|it| (it.run.span, it.run.first, it.run.end));
     for name in &names {
         if std::mem::replace(&mut end, name.run.end) != name.run.first {
             return None;
