@@ -458,9 +458,14 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
 async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
     let queue = Queue::created("", |_| {}).await;
     queue.post((0..3).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
-    let output = queue.try_run("queue replay workers --from-start -n 1");
-    assert!(output.err.contains("omit --from-start"), "{output:?}");
-    assert_eq!(queue.replay("").0, [2, 0, 0, 0]);
+    let (_, closed) = std::io::pipe().expect("a pipe");
+    for (options, out) in [("", Stdio::null()), (" -q", Stdio::null()), ("", closed.into())] {
+        let mut replay = queue.command(&format!("queue replay workers --from-start -n 1{options}"));
+        let output = replay.stdout(out).output().expect("it runs");
+        let error = String::from_utf8(output.stderr).expect("text");
+        assert!(error.contains("omit --from-start"), "{options}: {error}");
+        assert_eq!(queue.replay("").0, [2, 0, 0, 0]);
+    }
 }
 
 #[tokio::test]

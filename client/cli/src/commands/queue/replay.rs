@@ -12,12 +12,15 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page, counted};
 use crate::signals::Signals;
-use crate::terminal::note;
+use crate::terminal::{note, print_error};
 
 /// The number of failures at which a replay ends.
 const FAILURES_MAX: usize = 10_000;
 /// The size of the largest batch that a replay reads.
 const BATCH_BYTES_MAX: usize = 128 << 20;
+
+const FROM_START_WARNING: &str =
+    "warning: omit --from-start when you repeat the command, or these jobs are replayed again";
 
 const TOPICS: &[Column] = &[Column::text("topic"), Column::number("replayed")];
 const FAILURES: &[Column] = &[
@@ -73,6 +76,10 @@ impl Replay {
         let result = self.replay(&mut report).await;
         // A closed output must not hide a failure of the replay.
         let printed = self.print(out, &report);
+        let is_unfinished = result.is_err() || report.remaining != Some(0);
+        if self.from_start && !self.dry_run && report.total() > 0 && is_unfinished {
+            print_error(FROM_START_WARNING);
+        }
         result?;
         if report.failures.is_empty() {
             return printed;
@@ -123,13 +130,13 @@ impl Replay {
     }
 
     fn print(&self, out: &mut (dyn Write + Send), report: &Report) -> Result<(), Failure> {
-        let Some(remaining) = report.remaining else { return Ok(()) };
+        if report.remaining.is_none() {
+            return Ok(());
+        }
         self.output.print_page(out, &self.page(report))?;
         out.flush()?;
         if self.dry_run {
             note("nothing was changed");
-        } else if self.from_start && report.total() > 0 && remaining > 0 {
-            note("omit --from-start when you repeat the command, or these jobs are replayed again");
         }
         Ok(())
     }
@@ -156,7 +163,8 @@ impl Replay {
 
     fn failure(&self, error: client::Error) -> Failure {
         match error.code() {
-            // A commit gets the last one if the coordinator has aborted its transaction, but not yet admitted the next replay.
+            // A commit gets TRANSACTION_ABORTABLE if the coordinator has aborted its transaction,
+            // but not yet admitted the next replay.
             Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionAbortable) => {
                 Failure::failed(format!("the replay of group \"{}\" was stopped", self.group))
                     .because("another replay has taken over, or a transaction has timed out, as under a very low quota")
