@@ -37,6 +37,7 @@ def start_broker(trial, logins, http):
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS",
         "http.listener": http,
+        "schema.registry.enable": "true",
     }
     broker.wrapper = ["sh", "-ec", 'echo $$ > "$0/cgroup.procs"; exec "$@"', str(group.path)]
     return broker.start()

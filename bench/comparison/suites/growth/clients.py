@@ -36,10 +36,14 @@ class Acls(Dimension):
         requests.create_acls(self.connection, [entry])
         requests.delete_acl(self.connection, entry)
 
+    def init_producer_id(self):
+        # Kafka refuses while it waits for its next block of ids.
+        requests.patiently(lambda: requests.new_producer_ids(self.connection, 1))
+
     probes = [
         probes.produce,
         probes.metadata,
-        probes.request("InitProducerId", lambda state: requests.new_producer_ids(state.connection, 1)),
+        probes.request("InitProducerId", init_producer_id),
         probes.request("create and delete one entry", create_and_delete),
     ]
 
