@@ -16,6 +16,8 @@ const PACKAGES: &[&str] = &[
     "systemd",
     "systemd-container",
     "dbus",
+    // Our packages recommend it, and a machine cannot download it.
+    "ca-certificates",
     "rpm",
     "docker.io",
     "podman",
