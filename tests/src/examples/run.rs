@@ -3,7 +3,7 @@
 use super::page::Example;
 use crate::peers::debian::Root;
 use crate::peers::{install, maven, node_modules, python_packages};
-use crate::process::{binary, ran, workspace};
+use crate::process::{binary, ran, remove_inherited_settings, workspace};
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
 use std::net::SocketAddr;
@@ -81,9 +81,7 @@ impl Runner {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let before = more.iter().map(|dir| dir.to_path_buf()).chain([bin]);
         bash.env("PATH", std::env::join_paths(before.chain(std::env::split_paths(&path)))?);
-        for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("SAPWOOD_")) {
-            bash.env_remove(name);
-        }
+        remove_inherited_settings(&mut bash);
         bash.env("SAPWOOD_BROKERS", self.broker.to_string());
         // The example may create profiles: give it its own home directory.
         bash.env("HOME", self.dir.path()).env_remove("XDG_CONFIG_HOME");

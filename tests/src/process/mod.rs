@@ -28,7 +28,7 @@ pub use cgroup::Cgroup;
 pub use child::{Child, ran, run};
 pub use cluster::{Cluster, NewCluster};
 pub use numbers::{committed_numbers, has_each_number_once, write_numbers};
-pub use output::{CmdOutput, run_sapwood, sapwood_command};
+pub use output::{CmdOutput, remove_inherited_settings, run_sapwood, sapwood_command};
 pub use paths::{target_dir, workspace};
 pub use ports::free_port;
 pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};

@@ -7,11 +7,17 @@ use std::process::{Command, Stdio};
 /// A command that runs the binary under test, without the environment variables that configure brokers or clients.
 pub fn sapwood_command() -> Result<Command> {
     let mut command = Command::new(binary()?);
+    remove_inherited_settings(&mut command);
+    Ok(command)
+}
+
+/// Removes the inherited variables that configure brokers or clients. A broker would take the tests'
+/// own switches, such as `SAPWOOD_BINARY`, for unknown settings, and refuse to start.
+pub fn remove_inherited_settings(command: &mut Command) {
     let ours = |name: &String| name.starts_with("SAPWOOD_") || name.starts_with("KAFKA_");
     for (name, _) in std::env::vars().filter(|(name, _)| ours(name)) {
         command.env_remove(name);
     }
-    Ok(command)
 }
 
 /// The result of a command.

@@ -1,6 +1,6 @@
 //! Our own broker as a child process.
 
-use super::{Child, Properties, paths, ran};
+use super::{Child, Properties, paths, ran, remove_inherited_settings};
 use anyhow::{Context, Result};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::ffi::OsString;
@@ -135,10 +135,7 @@ impl Sapwood {
     /// Starts the broker without waiting until it is serving. `command` may wrap it in another program, such as strace.
     pub fn launch(properties: &Properties, mut command: Command) -> Result<Child> {
         let file = properties.write().context("write server.properties")?;
-        // Only the file should configure the broker, and the tests' own switches begin with `SAPWOOD_` too.
-        for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("SAPWOOD_")) {
-            command.env_remove(name);
-        }
+        remove_inherited_settings(&mut command);
         command.args(["server", "start", "--config"]).arg(file).env("NO_COLOR", "1");
         Child::start("sapwood", &mut command, &properties.dir().join("broker.log"))
     }

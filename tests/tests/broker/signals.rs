@@ -3,7 +3,9 @@
 use std::process::Command;
 use std::time::Duration;
 
-use sapwood_tests::process::{Child, Properties, binary, is_serving, ran, wait};
+use sapwood_tests::process::{
+    Child, Properties, binary, is_serving, ran, remove_inherited_settings, wait,
+};
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -12,8 +14,9 @@ const LIMIT: Duration = Duration::from_secs(60);
 fn start(dir: &TempDir, launcher: &str) -> Child {
     let properties = Properties::alone(dir.path());
     let mut command = Command::new("env");
-    command.current_dir(dir).env_remove("SAPWOOD_BINARY");
+    remove_inherited_settings(&mut command);
     command
+        .current_dir(dir)
         .args(["--default-signal", "sh", "-c", launcher, "sh"])
         .arg(binary().expect("the binary"));
     command.args(["server", "start", "--config"]).arg(properties.write().expect("the settings"));

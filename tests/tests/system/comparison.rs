@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{binary, ran, target_dir, workspace};
+use sapwood_tests::process::{binary, ran, remove_inherited_settings, target_dir, workspace};
 
 /// The first run of a suite may build librdkafka or inferno.
 const LIMIT: Duration = Duration::from_secs(1800);
@@ -68,8 +68,7 @@ fn run_briefly(suite: &str) {
     let mut compare = Command::new(workspace().join("bench/compare"));
     compare.args([suite, "--brief", "--program"]).arg(binary().expect("the binary"));
     compare.arg("--null-broker").arg(null_broker());
-    // A broker would take this variable for a setting.
-    compare.env_remove("SAPWOOD_BINARY");
+    remove_inherited_settings(&mut compare);
     let output = ran("bench/compare", &mut compare, LIMIT).expect("the suite runs");
     let rows = output.lines().filter(|line| line.starts_with('|'));
     assert!(rows.count() > 2, "the table has no figures\n{output}");

@@ -2,7 +2,7 @@
 
 use super::{LIMIT, adopt, assert_keeps_everything, contents, refused, start_all, three_nodes};
 use sapwood_tests::process::{
-    Child, CmdOutput, Properties, Sapwood, is_serving, sapwood_command, wait,
+    Child, CmdOutput, Properties, Sapwood, binary, is_serving, remove_inherited_settings, wait,
 };
 use std::fs;
 use std::process::Command;
@@ -14,12 +14,8 @@ fn killed_at(calls: &str, nth: usize) -> Command {
     // With -D, `sapwood` is the direct child process.
     strace.args(["-D", "-f", "-qq", "-o", "/dev/null", "-e", &format!("trace={calls}")]);
     strace.args(["-e", &format!("inject={calls}:signal=KILL:when={nth}")]);
-    let sapwood = sapwood_command().expect("the binary");
-    strace.arg(sapwood.get_program());
-    // The broker would take the tests' own variables for settings.
-    for (removed, _) in sapwood.get_envs() {
-        strace.env_remove(removed);
-    }
+    strace.arg(binary().expect("the binary"));
+    remove_inherited_settings(&mut strace);
     strace
 }
 
