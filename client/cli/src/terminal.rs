@@ -83,7 +83,12 @@ pub fn note(text: impl Display) {
 
 /// Prints to standard error. Unlike `eprintln!`, it does not panic if the terminal has closed, so the command can still clean up.
 pub fn print_error(text: impl Display) {
-    drop(writeln!(io::stderr(), "{}", printable_lines(text)));
+    drop(try_print_error(text));
+}
+
+/// Like [`print_error`], for a text without which the command must not continue.
+pub(crate) fn try_print_error(text: impl Display) -> io::Result<()> {
+    writeln!(io::stderr(), "{}", printable_lines(text))
 }
 
 /// Returns the colour choice for help and usage errors, which are printed before the arguments have been parsed.

@@ -3,20 +3,24 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use protocol::ids::{Offset, TopicName, TopicPartition};
+use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 
 use super::position;
 use crate::admin::{Admin, Resource};
 use crate::boxed;
 use crate::error::Error;
-use crate::offsets::{Committed, CommittedOffset, Isolation, OffsetAt};
+use crate::offsets::{Committed, Isolation, OffsetAt};
 
 /// The setting of a share group that names its dead letter topic.
 pub const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
 
 /// The unread offsets in each partition of a dead letter topic.
 #[derive(Clone, Debug)]
-pub struct Backlog(BTreeMap<TopicPartition, Range<Offset>>);
+pub struct Backlog {
+    topic: TopicName,
+    id: TopicId,
+    unread: BTreeMap<TopicPartition, Range<Offset>>,
+}
 
 /// Returns the dead letter topic of a share group.
 #[boxed]
@@ -38,7 +42,7 @@ impl Backlog {
 
     /// Returns the number of offsets.
     pub fn offsets(&self) -> i64 {
-        self.0.values().map(|it| it.end.get() - it.start.get()).sum()
+        self.unread.values().map(|it| it.end.get() - it.start.get()).sum()
     }
 
     /// Returns all offsets of a topic.
@@ -53,7 +57,19 @@ impl Backlog {
             let end = ends.get(&of).map_or(start, |end| start.max(*end));
             (of, start..end)
         };
-        Ok(Self(starts.into_iter().map(range).collect()))
+        let id = view.topics.get(topic).map_or(TopicId::ZERO, |it| it.id);
+        Ok(Self { topic: topic.clone(), id, unread: starts.into_iter().map(range).collect() })
+    }
+
+    /// Fails if another topic has taken the name, by which a replay fetches and commits.
+    #[boxed]
+    pub(super) async fn check_topic(&self, admin: &Admin) -> Result<(), Error> {
+        let (cluster, topic) = (admin.cluster(), &self.topic);
+        let view = cluster.retrying(|| cluster.require(std::slice::from_ref(topic))).await?;
+        if view.topics.get(topic).is_some_and(|it| it.id == self.id) {
+            return Ok(());
+        }
+        Err(Error::Invalid(format!("topic \"{topic}\" was deleted during the replay: repeat it")))
     }
 
     /// Drops the offsets before the stored position. `waits` makes it wait for a transaction that may change the position.
@@ -64,29 +80,30 @@ impl Backlog {
         group: &str,
         waits: bool,
     ) -> Result<i64, Error> {
-        let partitions = Vec::from_iter(self.0.keys().cloned());
+        let partitions = Vec::from_iter(self.unread.keys().cloned());
         let mut deleted = 0;
-        for (of, stored) in position::load(admin, group, &partitions, waits).await? {
+        for (of, stored) in position::load(admin, group, self.id, &partitions, waits).await? {
             self.advance(&of, stored.offset);
-            deleted += self.0.get(&of).map_or(0, |it| it.start.get() - stored.offset.get()).max(0);
+            deleted +=
+                self.unread.get(&of).map_or(0, |it| it.start.get() - stored.offset.get()).max(0);
         }
         Ok(deleted)
     }
 
     pub(super) fn advance(&mut self, of: &TopicPartition, to: Offset) {
-        if let Some(offsets) = self.0.get_mut(of) {
+        if let Some(offsets) = self.unread.get_mut(of) {
             offsets.start = to.clamp(offsets.start, offsets.end);
         }
     }
 
     /// Returns the first partition that has unread offsets.
     pub(super) fn next(&self) -> Option<(TopicPartition, Range<Offset>)> {
-        let (of, offsets) = self.0.iter().find(|(_, offsets)| !offsets.is_empty())?;
+        let (of, offsets) = self.unread.iter().find(|(_, offsets)| !offsets.is_empty())?;
         Some((of.clone(), offsets.clone()))
     }
 
     pub(super) fn position(&self) -> Committed {
-        self.0.iter().map(|(of, it)| (of.clone(), CommittedOffset::at(it.start))).collect()
+        self.unread.iter().map(|(of, it)| (of.clone(), position::at(self.id, it.start))).collect()
     }
 }
 

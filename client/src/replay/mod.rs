@@ -16,6 +16,7 @@ mod round_size;
 mod writer;
 
 use std::collections::BTreeMap;
+use std::io;
 
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicName, TopicPartition};
@@ -51,6 +52,8 @@ pub struct Replay {
     pub skips_failures: bool,
     /// The number of skipped failures at which it ends, so that the report can name each one.
     pub failures_max: usize,
+    /// Tells the user of a failure before the position passes it, since a crash would lose the report. An error ends the replay.
+    pub announce: fn(&FailedLetter) -> io::Result<()>,
     /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
     pub batch_bytes_max: usize,
     /// The time after which it reads no more letters.
@@ -70,6 +73,8 @@ pub struct Report {
     pub failures: Vec<FailedLetter>,
     /// The number of offsets that are left; `None` if the replay has not begun.
     pub remaining: Option<i64>,
+    /// True once the position at the start is stored, so that a repetition can continue from it.
+    pub is_position_stored: bool,
 }
 
 /// A letter that cannot be replayed.
@@ -126,13 +131,12 @@ impl Report {
     }
 
     fn add(&mut self, partition: &TopicPartition, round: Round) {
-        for (offset, entry) in round.entries {
+        self.failures.extend(round.failures(partition));
+        for (_, entry) in round.entries {
             match entry {
                 Entry::Job(job) => *self.replayed.entry(job.topic).or_default() += 1,
                 Entry::Foreign => self.skipped += 1,
-                Entry::Failed(why) => {
-                    self.failures.push(FailedLetter { partition: partition.clone(), offset, why });
-                }
+                Entry::Failed(_) => {}
             }
         }
     }
@@ -155,11 +159,13 @@ impl Run<'_> {
     pub async fn replay_all(&mut self) -> Result<(), Error> {
         self.report.remaining = Some(self.backlog.offsets());
         if let Some(writer) = &self.writer {
-            writer.begin(&self.backlog.position()).await?;
+            writer.begin(&self.backlog).await?;
+            self.report.is_position_stored = true;
         }
         let mut size = RoundSize::FIRST;
         while let Some((of, offsets)) = self.backlog.next().filter(|_| !self.is_over()) {
             let round = self.source.read(&of, offsets, size, self.report).await?;
+            self.announce_failures(&of, &round)?;
             let began = Instant::now();
             let committed = self.commit(&of, &round).await;
             size = RoundSize::after(round.bytes(), began.elapsed());
@@ -170,7 +176,7 @@ impl Run<'_> {
             }
         }
         match &self.writer {
-            Some(writer) => writer.end(&self.backlog.position()).await,
+            Some(writer) => writer.end(&self.backlog).await,
             None => Ok(()),
         }
     }
@@ -193,6 +199,7 @@ impl Run<'_> {
             match self.commit(of, &single).await {
                 Err(error) if is_refusal(&error) => {
                     single.entries = vec![(offset, Entry::Failed(error.to_string()))];
+                    self.announce_failures(of, &single)?;
                     self.commit(of, &single).await?;
                 }
                 committed => committed?,
@@ -204,15 +211,20 @@ impl Run<'_> {
 
     async fn commit(&mut self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
         let mut after = self.backlog.clone();
-        let obstacle = round.first_failure().filter(|_| !self.plan.skips_failures);
-        after.advance(of, obstacle.unwrap_or(round.next));
+        let obstacle = round.failures(of).next().filter(|_| !self.plan.skips_failures);
+        after.advance(of, obstacle.map_or(round.next, |it| it.offset));
         if let Some(writer) = &self.writer {
             let jobs = Vec::from_iter(round.jobs().cloned());
-            writer.commit(jobs, &after.position()).await?;
+            writer.commit(jobs, &after).await?;
         }
         self.report.remaining = Some(after.offsets());
         self.backlog = after;
         Ok(())
+    }
+
+    fn announce_failures(&self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
+        let announced = round.failures(of).try_for_each(|it| (self.plan.announce)(&it));
+        announced.map_err(|error| Error::Invalid(format!("cannot report a failed letter: {error}")))
     }
 
     fn is_over(&self) -> bool {

@@ -3,17 +3,19 @@
 //! `GROUP.replay` has the exact position, because it is committed with the jobs. But such offsets expire after
 //! `offsets.retention.minutes`, which is usually long before the letters do. Only a plain commit can ask for a longer time, and nothing
 //! fences such a commit. So it goes to a second group, `GROUP.replay.kept`, which counts only after the first has expired.
+//!
+//! A late commit may reach a new topic with the same name. The metadata of each offset therefore begins with the id of its topic.
 
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use protocol::ids::TopicPartition;
+use protocol::ids::{Offset, TopicId, TopicPartition};
 
 use crate::admin::Admin;
 use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
-use crate::offsets::{self, Committed, Isolation};
+use crate::offsets::{self, Committed, CommittedOffset, Isolation};
 use crate::untrusted::shell_word;
 
 /// The endings of the names of the two groups.
@@ -21,8 +23,8 @@ pub(crate) const POSITION_SUFFIX: &str = ".replay";
 pub(crate) const COPY_SUFFIX: &str = ".replay.kept";
 /// The retention of the copy: a hundred years.
 const KEPT_FOR: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
-/// The metadata of a copy that the exact position may have passed.
-const UNFINISHED: &str = "unfinished";
+/// The end of the metadata of a copy that the exact position may have passed.
+const UNFINISHED: &str = " unfinished";
 
 /// Returns the consumer group that has the position of a share group's replays. It is also their transactional id.
 pub fn position_group(group: &str) -> String {
@@ -33,27 +35,42 @@ fn copy_group(group: &str) -> String {
     format!("{group}{COPY_SUFFIX}")
 }
 
-/// Returns the position. Fails if it has expired after an interrupted replay, since the copy would then repeat letters.
+/// Returns the position in one partition of a topic.
+pub(super) fn at(topic: TopicId, offset: Offset) -> CommittedOffset {
+    CommittedOffset { metadata: topic.to_string(), ..CommittedOffset::at(offset) }
+}
+
+/// Returns the position. Fails if it has expired after an interrupted replay, since the copy would then repeat letters, and if it
+/// belongs to another topic.
 #[boxed]
 pub(super) async fn load(
     admin: &Admin,
     group: &str,
+    topic: TopicId,
     partitions: &[TopicPartition],
     waits: bool,
 ) -> Result<Committed, Error> {
     let (exact, copy) = (position_group(group), copy_group(group));
     let isolation = if waits { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    let mut position = fetch(admin, &exact, partitions, isolation).await?;
-    for (of, kept) in fetch(admin, &copy, partitions, isolation).await? {
-        if kept.metadata == UNFINISHED && !position.contains_key(&of) {
-            let (exact, copy) = (shell_word(&exact), shell_word(&copy));
+    let current = fetch(admin, &exact, partitions, isolation).await?;
+    let mut position = fetch(admin, &copy, partitions, isolation).await?;
+    position.extend(current.clone());
+    let (exact, copy) = (shell_word(&exact), shell_word(&copy));
+    for (of, CommittedOffset { offset, metadata, .. }) in &position {
+        // An offset that a user has set has no id.
+        if metadata.trim_end_matches(UNFINISHED).parse().is_ok_and(|id: TopicId| id != topic) {
             return Err(Error::Invalid(format!(
-                "the last replay was interrupted, and its position has expired. It began at offset {} of {of}. To continue there, \
-                 which may repeat letters, run `sapwood group seek {exact} --to-group {copy} --topics {} --execute`",
-                kept.offset, of.topic
+                "the position, offset {offset} of {of}, belongs to another topic with that name. Replay with --from-start, or, if \
+                 this topic is a copy of that one, set the position with `sapwood group seek {exact}`"
             )));
         }
-        position.entry(of).or_insert(kept);
+        if metadata.ends_with(UNFINISHED) && !current.contains_key(of) {
+            return Err(Error::Invalid(format!(
+                "the last replay was interrupted, and its position has expired. It began at offset {offset} of {of}. To continue there, \
+                 which may repeat letters, run `sapwood group seek {exact} --to-group {copy} --topics {} --execute`",
+                of.topic
+            )));
+        }
     }
     Ok(position)
 }
@@ -67,7 +84,7 @@ pub(super) async fn keep(
 ) -> Result<(), Error> {
     let mut position = position.clone();
     if !is_final {
-        position.values_mut().for_each(|it| UNFINISHED.clone_into(&mut it.metadata));
+        position.values_mut().for_each(|it| it.metadata.push_str(UNFINISHED));
     }
     let copy = copy_group(group);
     let committed = admin.commit_offsets_for(&copy, &position, Some(KEPT_FOR)).await;

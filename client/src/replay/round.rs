@@ -10,7 +10,7 @@ use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 use super::letter::Letter;
 use super::reader::{Read, Reader};
 use super::round_size::RoundSize;
-use super::{Replay, Report};
+use super::{FailedLetter, Replay, Report};
 use crate::admin::Admin;
 use crate::boxed;
 use crate::consumer::{self, Peek};
@@ -56,9 +56,14 @@ struct Target {
 }
 
 impl Round {
-    /// Returns the offset of the first letter that cannot be replayed.
-    pub(super) fn first_failure(&self) -> Option<Offset> {
-        self.entries.iter().find(|(_, entry)| matches!(entry, Entry::Failed(_))).map(|it| it.0)
+    /// Returns the letters that cannot be replayed.
+    pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedLetter> {
+        self.entries.iter().filter_map(|(offset, entry)| match entry {
+            Entry::Failed(why) => {
+                Some(FailedLetter { partition: of.clone(), offset: *offset, why: why.clone() })
+            }
+            Entry::Job(_) | Entry::Foreign => None,
+        })
     }
 
     pub(super) fn jobs(&self) -> impl Iterator<Item = &Record> {

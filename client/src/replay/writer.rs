@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use super::is_refusal;
 use super::position::{self, position_group};
+use super::{Backlog, is_refusal};
 use crate::admin::Admin;
 use crate::boxed;
 use crate::consumer::GroupMetadata;
 use crate::error::Error;
-use crate::offsets::Committed;
 use crate::producer::{Compression, Producer, ProducerOptions, Record};
 
 /// The shortest transaction timeout. A replay that was killed holds back `read_committed` groups until its transaction times out.
@@ -48,24 +47,20 @@ impl<'a> Writer<'a> {
     }
 
     /// Marks the copy of the position as unfinished. The exact position is stored first, so that it can be missing only after it has expired.
-    pub(super) async fn begin(&self, position: &Committed) -> Result<(), Error> {
-        self.commit(Vec::new(), position).await?;
-        position::keep(self.admin, self.group, position, false).await
+    pub(super) async fn begin(&self, backlog: &Backlog) -> Result<(), Error> {
+        self.commit(Vec::new(), backlog).await?;
+        position::keep(self.admin, self.group, &backlog.position(), false).await
     }
 
-    pub(super) async fn end(&self, position: &Committed) -> Result<(), Error> {
-        position::keep(self.admin, self.group, position, true).await
+    pub(super) async fn end(&self, backlog: &Backlog) -> Result<(), Error> {
+        position::keep(self.admin, self.group, &backlog.position(), true).await
     }
 
-    /// Writes the jobs and the position, or neither.
+    /// Writes the jobs and the position at which the backlog begins, or neither.
     #[boxed]
-    pub(super) async fn commit(
-        &self,
-        jobs: Vec<Record>,
-        position: &Committed,
-    ) -> Result<(), Error> {
+    pub(super) async fn commit(&self, jobs: Vec<Record>, backlog: &Backlog) -> Result<(), Error> {
         self.producer.begin_transaction()?;
-        let Err(error) = self.write(jobs, position).await else {
+        let Err(error) = self.write(jobs, backlog).await else {
             return self.producer.commit_transaction().await;
         };
         let aborted = self.producer.abort_transaction().await;
@@ -78,7 +73,7 @@ impl<'a> Writer<'a> {
         self.producer.fence_own_epoch().await
     }
 
-    async fn write(&self, jobs: Vec<Record>, position: &Committed) -> Result<(), Error> {
+    async fn write(&self, jobs: Vec<Record>, backlog: &Backlog) -> Result<(), Error> {
         let (mut deliveries, mut errors) = (Vec::new(), Vec::new());
         for job in jobs {
             match self.producer.send(job).await {
@@ -96,7 +91,9 @@ impl<'a> Writer<'a> {
         }
         let group = position_group(self.group);
         let group = GroupMetadata { group, generation: -1, member: String::new(), instance: None };
-        let sent = self.producer.send_offsets_to_transaction(position, &group).await;
-        sent.map_err(|error| position::explain(&group.group, error))
+        let sent = self.producer.send_offsets_to_transaction(&backlog.position(), &group).await;
+        sent.map_err(|error| position::explain(&group.group, error))?;
+        // This comes last: if the topic is deleted any later, the coordinator drops the offsets.
+        backlog.check_topic(self.admin).await
     }
 }

@@ -105,6 +105,8 @@ fn plan(group: &str, skips_failures: bool) -> Replay {
         replayed_max: usize::MAX,
         skips_failures,
         failures_max: FAILURES_MAX,
+        // The page cannot say anything before its summary.
+        announce: |_| Ok(()),
         batch_bytes_max: BATCH_BYTES_MAX,
         deadline: Some(Instant::now() + READING_TIME),
     }

@@ -83,6 +83,13 @@ impl Queue {
         child
     }
 
+    /// Replaces the dead letter topic by one with this many letters.
+    async fn recreate_letters(&self, count: i64) {
+        self.run("topic delete dlq.jobs -y");
+        self.run("queue create jobs -g workers");
+        self.post((0..count).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+    }
+
     async fn assert_replayed_once_and_in_order(&self) {
         let values = Vec::from_iter(self.jobs(1).await.into_iter().filter_map(|it| it.value));
         assert_eq!(values, Vec::from_iter((0..3_000).map(|number| number.to_string())));
@@ -465,6 +472,59 @@ async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
         let error = String::from_utf8(output.stderr).expect("text");
         assert!(error.contains("omit --from-start"), "{options}: {error}");
         assert_eq!(queue.replay("").0, [2, 0, 0, 0]);
+    }
+    // A report without a job does not show that nothing has changed.
+    let output = queue.try_run("queue replay workers --from-start -n 0");
+    assert!(output.err.contains("omit --from-start"), "{output:?}");
+}
+
+#[tokio::test]
+async fn a_replay_names_a_letter_before_it_skips_it() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.run("topic config set jobs max.message.bytes=1000");
+    let oversized = letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 5_000));
+    for (offset, failing) in [letter(GROUP, "gone", 0, 0), oversized].into_iter().enumerate() {
+        queue.post([failing]).await;
+        let words = "queue replay workers --skip-failed -q -o csv";
+        let (_, closed) = std::io::pipe().expect("a pipe");
+        let unheard = queue.command(words).stderr(closed).output().expect("it runs");
+        assert_eq!(unheard.status.code(), Some(1));
+        queue.refuses(words, 1, &format!("cannot replay offset {offset} of dlq.jobs-0"));
+        assert_eq!(queue.replay("").0, [0; 4]);
+    }
+}
+
+/// Regression: the replay committed its position in the new topic, so the next one passed the first letters there.
+#[tokio::test]
+async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
+    let queue = Queue::created("", |_| {}).await;
+    let slow = queue.begin_slow_replay().await;
+    signal::freeze(slow.id());
+    queue.recreate_letters(3_000).await;
+    queue.run("quota unset --client slow");
+    signal::thaw(slow.id());
+    let error = String::from_utf8(slow.wait_with_output().expect("it ends").stderr).expect("text");
+    assert_eq!(queue.replay("").0, [3_000, 0, 0, 0]);
+    assert!(error.contains("was deleted during the replay"), "{error}");
+}
+
+#[tokio::test]
+async fn a_replay_refuses_the_position_of_another_topic() {
+    let queue = Queue::created("", |_| {}).await;
+    queue.post([letter(GROUP, TOPIC, 0, 0)]).await;
+    queue.replay("");
+    let admin = queue.client().admin();
+    for (group, cure) in [
+        ("workers.replay", "group seek workers.replay --topics dlq.jobs --to 1 --execute"),
+        ("workers.replay.kept", "queue replay workers --from-start -n 1"),
+    ] {
+        let late = admin.committed_offsets(group).await.expect("the position");
+        let late = late.into_iter().filter_map(|(of, it)| Some((of, it?))).collect();
+        queue.recreate_letters(3).await;
+        admin.commit_offsets(group, &late).await.expect("it arrives after the deletion");
+        queue.refuses("queue replay workers", 1, "belongs to another topic");
+        queue.run(cure);
+        assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{group}");
     }
 }
 

@@ -1,10 +1,10 @@
 //! `sapwood queue replay`: writes the dead letters of a share group back to their topics.
 
-use std::io::Write;
+use std::io::{self, Write};
 
 use clap::{Args, ValueEnum};
 use client::error::Kind;
-use client::replay::{self, Partitioning, Report, Run};
+use client::replay::{self, FailedLetter, Partitioning, Report, Run};
 use protocol::ErrorCode;
 
 use crate::brokers::BrokerArgs;
@@ -12,15 +12,14 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page, counted};
 use crate::signals::Signals;
-use crate::terminal::{note, print_error};
+use crate::terminal::{note, print_error, try_print_error};
 
 /// The number of failures at which a replay ends.
 const FAILURES_MAX: usize = 10_000;
 /// The size of the largest batch that a replay reads.
 const BATCH_BYTES_MAX: usize = 128 << 20;
 
-const FROM_START_WARNING: &str =
-    "warning: omit --from-start when you repeat the command, or these jobs are replayed again";
+const FROM_START_WARNING: &str = "warning: the position is reset; omit --from-start when you continue, or jobs are replayed again";
 
 const TOPICS: &[Column] = &[Column::text("topic"), Column::number("replayed")];
 const FAILURES: &[Column] = &[
@@ -77,7 +76,7 @@ impl Replay {
         // A closed output must not hide a failure of the replay.
         let printed = self.print(out, &report);
         let is_unfinished = result.is_err() || report.remaining != Some(0);
-        if self.from_start && !self.dry_run && report.total() > 0 && is_unfinished {
+        if self.from_start && report.is_position_stored && is_unfinished {
             print_error(FROM_START_WARNING);
         }
         result?;
@@ -105,7 +104,7 @@ impl Replay {
         }
         if !self.dry_run {
             abort(run, &mut signals).await?;
-            note("the report may omit the letters of the last round");
+            print_error("warning: the report may omit the letters of the last round");
         }
         Err(interrupted())
     }
@@ -124,6 +123,7 @@ impl Replay {
             replayed_max: self.limit.unwrap_or(usize::MAX),
             skips_failures: self.skip_failed,
             failures_max: FAILURES_MAX,
+            announce,
             batch_bytes_max: BATCH_BYTES_MAX,
             deadline: None,
         }
@@ -173,11 +173,18 @@ impl Replay {
             Some(ErrorCode::InvalidTransactionTimeout) => Failure::failed("the brokers refuse the timeout of the replay's transactions")
                 .because("it follows --timeout, and is at least 30 seconds")
                 .advise("lower --timeout, or raise transaction.max.timeout.ms on the brokers"),
+            Some(ErrorCode::UnknownTopicId) => Failure::failed("a topic was deleted during the replay")
+                .because(error.to_string())
+                .advise("undelete or create the topic, and repeat the command"),
             // The cause is in the cluster, not in the command line.
             _ if error.kind() == Kind::Invalid => Failure::failed(error.to_string()),
             _ => error.into(),
         }
     }
+}
+
+fn announce(FailedLetter { partition, offset, why }: &FailedLetter) -> io::Result<()> {
+    try_print_error(format!("warning: cannot replay offset {offset} of {partition}: {why}"))
 }
 
 async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {
