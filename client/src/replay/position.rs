@@ -52,8 +52,9 @@ pub(super) async fn load(
 ) -> Result<Committed, Error> {
     let (exact, copy) = (position_group(group), copy_group(group));
     let isolation = if waits { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    let current = fetch(admin, &exact, partitions, isolation).await?;
+    // A replay that begins meanwhile writes in the opposite order, so its position cannot look expired.
     let mut position = fetch(admin, &copy, partitions, isolation).await?;
+    let current = fetch(admin, &exact, partitions, isolation).await?;
     position.extend(current.clone());
     let (exact, copy) = (shell_word(&exact), shell_word(&copy));
     for (of, CommittedOffset { offset, metadata, .. }) in &position {
@@ -84,6 +85,9 @@ pub(super) async fn keep(
 ) -> Result<(), Error> {
     let mut position = position.clone();
     if !is_final {
+        // The exact position must be visible first, and its marker may still be on its way.
+        let partitions = Vec::from_iter(position.keys().cloned());
+        fetch(admin, &position_group(group), &partitions, Isolation::ReadCommitted).await?;
         position.values_mut().for_each(|it| it.metadata.push_str(UNFINISHED));
     }
     let copy = copy_group(group);
