@@ -68,7 +68,7 @@ impl Reconciler {
             if may_hasten_chores(&previous, &config) {
                 topic.partitions.iter().flatten().for_each(|hosted| hosted.review());
             }
-            if may_delete_more(&previous, &config) {
+            if may_delete_more(&previous, &config) || is_just_undeleted(image, name) {
                 self.broker.partitions.want_retention();
             }
             let mut configured = Ok(());
@@ -108,6 +108,12 @@ fn may_hasten_chores(old: &TopicConfig, new: &TopicConfig) -> bool {
     let mut rest = new.clone();
     (rest.retention_ms, rest.retention_bytes) = (old.retention_ms, old.retention_bytes);
     rest != *old || may_delete_more(old, new)
+}
+
+/// Returns whether a topic has just left the trash. Even a longer `retention.ms` then deletes more, because the old one has waited.
+fn is_just_undeleted(image: &Image, name: &TopicName) -> bool {
+    let history = image.topic(name).and_then(|topic| image.trash().history(topic.id));
+    history.is_some_and(|it| it.state.is_settling())
 }
 
 /// Returns whether any setting differs, other than the limits of retention that topics inherit.
