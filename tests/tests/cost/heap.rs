@@ -13,15 +13,22 @@ static PEAK: AtomicIsize = AtomicIsize::new(0);
 static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
 static ALLOCATED: AtomicUsize = AtomicUsize::new(0);
 
+/// The counters of one thread, in bytes, and whether it adds to those of the process.
+struct ThreadCounters {
+    is_counted: Cell<bool>,
+    held: Cell<isize>,
+    allocated: Cell<isize>,
+}
+
 thread_local! {
-    static IS_COUNTED: Cell<bool> = const { Cell::new(true) };
-    static OWN: Cell<isize> = const { Cell::new(0) };
-    static OWN_TOTAL: Cell<isize> = const { Cell::new(0) };
+    static THREAD: ThreadCounters = const {
+        ThreadCounters { is_counted: Cell::new(true), held: Cell::new(0), allocated: Cell::new(0) }
+    };
 }
 
 /// Stops counting this thread, so that a test's own requests do not count as the broker's memory.
 pub(crate) fn ignore_this_thread() {
-    IS_COUNTED.set(false);
+    THREAD.with(|thread| thread.is_counted.set(false));
 }
 
 /// Returns the bytes that are allocated now. Only differences are meaningful.
@@ -31,12 +38,12 @@ pub(crate) fn held() -> isize {
 
 /// Returns the bytes that this thread has allocated and not freed. Only differences are meaningful.
 pub(crate) fn held_by_this_thread() -> isize {
-    OWN.get()
+    THREAD.with(|thread| thread.held.get())
 }
 
 /// Returns the bytes that this thread has allocated, including those that it has freed since.
 pub(crate) fn allocated_by_this_thread() -> isize {
-    OWN_TOTAL.get()
+    THREAD.with(|thread| thread.allocated.get())
 }
 
 /// Returns the most bytes that were allocated since the last call.
@@ -60,14 +67,27 @@ struct Counting;
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
+/// Counts a change of the heap's size. This code is not optimised, and its time counts against the broker's limit for a request, so it
+/// touches only the counters that change.
 fn count(bytes: isize) {
-    OWN.set(OWN.get() + bytes);
-    OWN_TOTAL.set(OWN_TOTAL.get() + bytes.max(0));
-    if IS_COUNTED.get() {
-        PEAK.fetch_max(HELD.fetch_add(bytes, Relaxed) + bytes, Relaxed);
-        ALLOCATIONS.fetch_add(usize::from(bytes > 0), Relaxed);
+    let is_counted = THREAD.with(|thread| {
+        thread.held.set(thread.held.get() + bytes);
+        if bytes > 0 {
+            thread.allocated.set(thread.allocated.get() + bytes);
+        }
+        thread.is_counted.get()
+    });
+    if !is_counted {
+        return;
+    }
+    let held = HELD.fetch_add(bytes, Relaxed) + bytes;
+    if bytes > 0 {
+        if held > PEAK.load(Relaxed) {
+            PEAK.fetch_max(held, Relaxed);
+        }
+        ALLOCATIONS.fetch_add(1, Relaxed);
         if bytes != RECEIVE_BUFFER {
-            ALLOCATED.fetch_add(bytes.max(0).unsigned_abs(), Relaxed);
+            ALLOCATED.fetch_add(bytes.cast_unsigned(), Relaxed);
         }
     }
 }
