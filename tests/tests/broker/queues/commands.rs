@@ -553,7 +553,8 @@ async fn the_position_of_an_interrupted_replay_does_not_expire_silently() {
     let mut slow = queue.begin_slow_replay().await;
     slow.kill().expect("it runs");
     slow.wait().expect("it ends");
-    queue.run("txn terminate workers.replay -y");
+    // `txn terminate` would refuse if the replay has died between two transactions.
+    queue.client().admin().fence_producer("workers.replay").await.expect("it is fenced");
     queue.run("group delete workers.replay -y");
     let advice =
         "group seek workers.replay --to-group workers.replay.kept --topics dlq.jobs --execute";
