@@ -97,6 +97,8 @@ impl SurveyedBroker {
         let open = self.dirs.iter().filter(|dir| !dir.is_cordoned);
         let room = open.map(|dir| self.room(dir)).sum();
         let state = match room {
+            // Metadata responses still list a broker that has just failed.
+            _ if self.dirs.is_empty() => State::Down,
             _ if self.is_cordoned() => State::Cordoned,
             Some(0) => State::Full,
             _ => State::Open,
