@@ -9,7 +9,7 @@ use client::admin::{Admin, ReplicationFactor};
 use protocol::ErrorCode;
 use tokio::time::Instant;
 
-use super::move_progress::{Estimator, Moving, Outlook, Route, summary};
+use super::move_progress::{Estimator, Moving, Outlook, Route, WAIT_HINT, are_waiting, summary};
 use super::move_settings::{self, MoveSettings, Throttle};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
@@ -158,6 +158,8 @@ impl List {
         self.output.print_page(out, &page)?;
         if let Outlook::Outpaced { .. } = outlook {
             terminal::note(format!("warning: {}", summary(moves, outlook)));
+        } else if are_waiting(moves) {
+            terminal::note(format!("note: {WAIT_HINT}"));
         }
         Ok(())
     }

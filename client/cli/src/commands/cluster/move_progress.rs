@@ -196,16 +196,24 @@ impl Outlook {
     }
 }
 
+/// The reasons why a move that has nothing to copy may not end.
+pub(super) const WAIT_HINT: &str = "a move may wait for a replica that is out of sync (see `sapwood topic describe`), or for share groups to finish their records";
+
+/// Returns whether everything is copied, and yet a reassignment has not ended.
+pub(super) fn are_waiting(moves: &[Moving]) -> bool {
+    moves.iter().all(|one| one.copied() == one.total())
+        && moves.iter().any(|one| matches!(one.route, Route::Brokers { .. }))
+}
+
 /// Describes the progress in one line.
 pub(super) fn summary(moves: &[Moving], outlook: Outlook) -> String {
     let left = moves.iter().map(|one| one.total() - one.copied()).sum();
-    let waits = left == 0 && moves.iter().any(|one| matches!(one.route, Route::Brokers { .. }));
+    let hint = if are_waiting(moves) { format!("; {WAIT_HINT}") } else { String::new() };
     format!(
-        "{} in progress, {} to copy, {}{}",
+        "{} in progress, {} to copy, {}{hint}",
         counted(moves.len(), "move"),
         size(left),
         outlook.text(),
-        if waits { "; a leader may wait for share groups to finish their records" } else { "" }
     )
 }
 
