@@ -21,8 +21,20 @@ pub(super) fn broken_rule(
     {
         return Some("waits for eligible replicas although enough are in sync");
     }
-    last.is_some_and(|last| has_finished_early(last, now))
+    let last = last?;
+    if now.partition_epoch == last.partition_epoch + 1 && has_deleted_last_spare(last, now) {
+        return Some("has deleted all complete replicas but one");
+    }
+    has_finished_early(last, now)
         .then_some("has finished a reassignment before all new replicas were in sync")
+}
+
+/// Detects the removal of a replica that leaves a replicated partition with one complete copy. Only a new replica that is not in sync
+/// may go at any time. A single decision must lie between the two states, because a later one may shrink the ISR.
+pub(super) fn has_deleted_last_spare(last: &Partition, now: &Partition) -> bool {
+    let is_unfinished = |id| last.reassignment.adding.contains(id) && !last.isr.contains(id);
+    last.replicas.iter().any(|id| !now.replicas.contains(id) && !is_unfinished(id))
+        && now.isr.len() < now.replicas.len().min(2)
 }
 
 fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {

@@ -16,7 +16,7 @@ pub(super) fn finish_all(draft: &mut Draft) {
     }
 }
 
-/// Removes the old replicas of a reassignment if all new ones are in sync and alive.
+/// Removes the old replicas of a reassignment if all new ones are in sync and alive, and enough complete replicas remain.
 pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let Some((name, partition)) = &draft.partition(topic, index) else { return };
     if partition.reassignment.is_none() {
@@ -32,6 +32,9 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let required = draft.topic_rules(name).min_insync_replicas;
     let are_enough = confirmed.len() >= required_in_sync(required, replicas.len());
     if !are_enough || !without(adding, removing).iter().all(|id| confirmed.contains(&id)) {
+        return;
+    }
+    if isr.len() < required_copies(partition, replicas.len()) {
         return;
     }
     let leaving = partition.leader.filter(|leader| removing.contains(leader));
@@ -52,6 +55,18 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
         reassignment: Reassignment::none(),
         ..partition.next_change(topic, index)
     });
+}
+
+/// Returns how many of the `target` remaining replicas must be in sync before the others are deleted, whatever `min.insync.replicas` says.
+/// The state of those others does not matter: one that has just left the ISR for a restart may still be the second-best copy.
+fn required_copies(partition: &Partition, target: usize) -> usize {
+    if partition.reassignment.removing.is_empty() {
+        0
+    } else if target < partition.settled_replicas() {
+        target
+    } else {
+        target.min(2)
+    }
 }
 
 /// Returns the new leadership, or `None` if it does not change. Removing a replica bumps the epoch: see [`super::reassignments`].

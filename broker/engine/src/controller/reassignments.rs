@@ -4,6 +4,9 @@
 //! in one change, and another replica leads if the leader was among them. At least `min.insync.replicas` of the remaining
 //! replicas must be in sync then, or acknowledged records would be on fewer disks than their producers were promised.
 //!
+//! A replica that stays may be behind. The reassignment waits for it if it lowers the replication factor (KAFKA-19975), or if only one
+//! remaining replica is in sync. The loss of a single disk would then lose the records of a replicated partition.
+//!
 //! A broker that has just lost its disk still has a session and is still in the ISR. So before up-to-date replicas are deleted,
 //! one of the remaining replicas must prove that it is alive, with a heartbeat or by taking part in an ISR proposal.
 //!

@@ -274,3 +274,11 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "io::Result::Ok(())",
     },
 ];
+
+pub(super) const FAULTS_OF_REASSIGNMENTS: &[Planted] = &[Planted {
+    fault: "a reassignment deletes a complete replica in favor of one that is behind (found by a seed)",
+    by: By::Replicas,
+    file: "broker/engine/src/controller/completion.rs",
+    place: "if «isr.len() < required_copies(partition, replicas.len())» {",
+    wrong: "false",
+}];

@@ -94,6 +94,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         tiers::FAULTS,
         registry::FAULTS,
         queues::FAULTS_OF_RULES,
+        cluster::FAULTS_OF_REASSIGNMENTS,
     ]
     .into_iter()
     .flatten()

@@ -75,6 +75,11 @@ impl Control {
         self.image().partition(TOPIC, PARTITION).expect("the topic is never deleted")
     }
 
+    /// Returns the partition as it was before the last decision.
+    pub(super) fn previous_partition(&self) -> Option<&Partition> {
+        self.images.iter().nth_back(1)?.partition(TOPIC, PARTITION).map(|it| &**it)
+    }
+
     /// Returns the replicas that may lead without an unclean election.
     pub(super) fn counted_on(&self) -> Vec<NodeId> {
         let partition = self.partition();

@@ -24,6 +24,7 @@ use self::control::Control;
 use self::node::{Node, Replica};
 use self::steps::{HEALING, Message, STEPS, Step};
 use super::check::Violation;
+use super::decisions::has_deleted_last_spare;
 use super::history::{Event, Timed, trace};
 use super::nemesis::FaultCounts;
 use super::run::Outcome;
@@ -142,6 +143,11 @@ impl World {
     }
 
     fn check(&mut self) -> Result<(), String> {
+        let partition = self.control.partition();
+        let previous = self.control.previous_partition();
+        if previous.is_some_and(|last| has_deleted_last_spare(last, partition)) {
+            return Err(format!("all complete replicas but one were deleted: {partition:?}"));
+        }
         let counted = self.control.counted_on();
         for (id, node) in &mut self.nodes {
             let is_excused = node.has_unreported_loss;
@@ -158,7 +164,6 @@ impl World {
             }
             let verified = node.verify(&self.acknowledged);
             if verified < owed {
-                let partition = self.control.partition();
                 return Err(format!("broker {id} lacks the record at {verified}: {partition:?}"));
             }
         }

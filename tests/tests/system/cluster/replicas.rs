@@ -8,8 +8,10 @@ use protocol::ids::{NodeId, TopicName};
 use sapwood_tests::fixtures::backup::copy;
 use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
 use sapwood_tests::fixtures::replicas::{LOGS, add_log_dir, count, create, nodes, until, write};
-use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, signal};
+use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, signal, wait};
 use sapwood_tests::test_client::{TestClient, partitions_of};
+
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// Previously, 3,780 of 4,000 acknowledged records were lost without any fault: a replica that was removed and added again was considered
 /// in sync because of its old log.
@@ -115,6 +117,45 @@ async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     fs::remove_dir_all(folder).expect("remove the partition's folder");
     restart_both(&mut cluster, &client, &topic).await;
     assert_eq!(count(&client, &topic, 1).await, 100);
+}
+
+/// Previously, the reassignment deleted the replica of broker 1 at once, although broker 3 had no records.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 2, &[1, 2, 3], 1).await;
+    cluster.brokers[2].kill();
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
+    write(&client, &topic, 2, 0..100).await;
+    // The end of the second reassignment shows that the controller has heard from broker 2, and has decided on the first one too.
+    let moves = Vec::from_iter(partitions_of(&topic, 2).zip([nodes(&[2, 3]), nodes(&[2])]));
+    client.admin().reassign(&moves).await.expect("the reassignments are accepted");
+    let second = cluster.brokers[0].properties().log_dir().join("logs-1");
+    let is_deleted = || (!second.exists()).then_some(());
+    wait::until("the old replica to go", LIMIT, is_deleted).expect("in time");
+    cluster.brokers[1].kill();
+    let folder = cluster.brokers[1].properties().log_dir().join("logs-0");
+    fs::remove_dir_all(folder).expect("remove the partition's folder");
+    cluster.brokers[1].restart().expect("the broker restarts");
+    cluster.brokers[2].restart().expect("the broker restarts");
+    until(&client, &topic, |leader, isr| leader.is_some() && !isr.contains(&NodeId(1))).await;
+    assert_eq!(count(&client, &topic, 2).await, 100);
+}
+
+/// Previously, a broker that had just died counted as full, and kept its replica instead of a healthy broker.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lower_replication_factor_removes_the_replica_of_a_broker_that_has_just_died() {
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[1, 2, 3], 1).await;
+    cluster.brokers[1].kill();
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
+    assert_eq!(run_cli(&cluster, &["topic", "alter", LOGS, "--replicas", "2"]).code, Some(0));
+    let admin = client.admin();
+    let has_ended = async || admin.reassignments().await.is_ok_and(|all| all.is_empty());
+    wait::until_async("the end of the move", LIMIT, has_ended).await.expect("in time");
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
 }
 
 /// Previously, an outdated copy of one disk was only detected if the broker had been restarted since the copy was made.

@@ -2,6 +2,7 @@
 
 use protocol::ids::TopicName;
 
+use super::partitions::{hear_from, proposal, propose, reassign};
 use super::*;
 use crate::metadata::ConfigResource;
 
@@ -88,20 +89,14 @@ fn lowering_min_insync_replicas_clears_the_eligible_replicas() {
 #[test]
 fn lowering_min_insync_replicas_completes_a_reassignment() {
     let mut harness = wants_two();
+    harness.call(registration(4, false)).expect("registered");
+    set(&mut harness, "min.insync.replicas", "3");
     dies(&mut harness, 3);
-    let one = Reassign {
-        topic: "logs".into(),
-        partition: PartitionIndex(0),
-        replicas: Some(nodes(&[1, 3])),
-    };
-    let request = AlterReassignments { partitions: vec![one], may_change_factor: true };
-    assert_eq!(harness.call(request), [Ok(())]);
-    assert_eq!(
-        state(&harness).1,
-        nodes(&[1, 2]),
-        "without broker 2, the ISR would have one replica"
-    );
-    set(&mut harness, "min.insync.replicas", "1");
-    super::partitions::hear_from(&mut harness, 1);
-    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 3])[..]);
+    assert_eq!(reassign(&mut harness, Some(&[1, 3, 4])), Ok(()));
+    let widen = proposal(&harness, &[1, 2, 4]);
+    propose(&mut harness, 1, widen).expect("4 has caught up");
+    assert_eq!(state(&harness).1.len(), 3, "without broker 2, the ISR would have two replicas");
+    set(&mut harness, "min.insync.replicas", "2");
+    hear_from(&mut harness, 1);
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 3, 4])[..]);
 }

@@ -81,7 +81,7 @@ fn led_by_1() -> Harness {
     harness
 }
 
-fn proposal(harness: &Harness, isr: &[i32]) -> IsrChange {
+pub(super) fn proposal(harness: &Harness, isr: &[i32]) -> IsrChange {
     let partition = harness.partition("logs", 0);
     IsrChange {
         topic_id: harness.controller.image().topic("logs").expect("it exists").id,
@@ -97,7 +97,7 @@ fn epoch_of(harness: &Harness, id: i32) -> Option<i64> {
     Some(harness.controller.image().brokers().get(NodeId(id))?.epoch)
 }
 
-fn propose(
+pub(super) fn propose(
     harness: &mut Harness,
     broker: i32,
     change: IsrChange,
@@ -360,7 +360,7 @@ fn an_automatic_unclean_election_must_be_enabled_for_the_topic() {
     assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
 }
 
-fn reassign(harness: &mut Harness, replicas: Option<&[i32]>) -> Result<(), ApiError> {
+pub(super) fn reassign(harness: &mut Harness, replicas: Option<&[i32]>) -> Result<(), ApiError> {
     reassign_with(harness, replicas, true)
 }
 
@@ -507,6 +507,59 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     propose(&mut harness, 1, widen).expect("2 has caught up");
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
+}
+
+/// Regression, found in simulation: a reassignment deleted one of two complete replicas, and the other one lost its disk.
+#[test]
+fn a_reassignment_waits_for_a_lagging_replica_only_if_it_would_leave_too_few_copies() {
+    // The replicas, those in sync once the new ones have caught up, the target, and whether the reassignment waits.
+    let table: [([&[i32]; 3], bool); 10] = [
+        ([&[1, 2, 3], &[1, 2], &[1, 3]], true),
+        ([&[1, 2, 3], &[1, 2], &[2, 3]], true),
+        ([&[1, 2, 3, 4], &[1, 2, 3], &[1, 2, 4]], true),
+        ([&[1, 2, 3], &[1], &[1, 2]], true),
+        ([&[1, 2], &[1, 3], &[2, 3]], true),
+        ([&[1, 2, 3], &[1, 2], &[1, 2]], false),
+        ([&[1, 2, 3], &[1, 2], &[2]], false),
+        ([&[1, 2], &[1, 3], &[1, 3]], false),
+        ([&[1, 2, 3], &[1, 2, 4], &[2, 3, 4]], false),
+        ([&[1, 2], &[1, 3], &[1, 2, 3]], false),
+    ];
+    for row @ ([replicas, isr, target], waits) in table {
+        let mut harness = Harness::with_brokers(&[1, 2, 3, 4]);
+        let mut topic = harness.new_topic("logs", -1, -1);
+        topic.assignments = vec![(PartitionIndex(0), nodes(replicas))];
+        harness.create_one(topic).expect("created");
+        let set_isr = |harness: &mut Harness, is_in_sync: &dyn Fn(&i32) -> bool| {
+            let replicas = harness.partition("logs", 0).replicas;
+            let isr = Vec::from_iter(replicas.iter().map(|id| id.get()).filter(is_in_sync));
+            let change = proposal(harness, &isr);
+            propose(harness, 1, change).expect("a valid ISR");
+            (1..=4).for_each(|id| hear_from(harness, id));
+        };
+        set_isr(&mut harness, &|id| isr.contains(id));
+        assert_eq!(reassign(&mut harness, Some(target)), Ok(()));
+        set_isr(&mut harness, &|id| isr.contains(id));
+        assert_eq!(harness.partition("logs", 0).reassignment.is_none(), !waits, "{row:?}");
+        if waits {
+            set_isr(&mut harness, &|_| true);
+        }
+        assert_eq!(*harness.partition("logs", 0).replicas, nodes(target), "{row:?}");
+    }
+}
+
+#[test]
+fn a_restart_of_the_old_replica_does_not_end_a_waiting_reassignment() {
+    let mut harness = led_by_1();
+    harness.call(registration(3, false)).expect("registered");
+    fence(&mut harness, 2);
+    assert_eq!(reassign(&mut harness, Some(&[3, 2])), Ok(()));
+    let widen = proposal(&harness, &[1, 3]);
+    propose(&mut harness, 1, widen).expect("3 has caught up");
+    fence(&mut harness, 1);
+    hear_from(&mut harness, 3);
+    let partition = harness.partition("logs", 0);
+    assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[3, 2, 1])[..], &nodes(&[3])[..]));
 }
 
 /// Previously, the topic did not grow, because a reassignment cannot name an unregistered broker.
