@@ -128,7 +128,8 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
         let mut brokers = separate_clusters(home.path());
         let (key, all) = naming(&brokers, with_numbers);
         std::thread::scope(|scope| {
-            for broker in &mut brokers {
+            // A third broker might start after these two have exited. It would then serve alone, as in the next test.
+            for broker in &mut brokers[..2] {
                 let all = &all;
                 scope.spawn(move || {
                     broker.configure(|properties| {
