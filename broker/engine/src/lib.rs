@@ -16,5 +16,4 @@ pub mod partition;
 pub mod reconcile;
 pub mod restore;
 pub mod share;
-pub mod switch;
 pub mod txn;

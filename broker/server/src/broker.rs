@@ -18,7 +18,7 @@ use crate::backups::Backups;
 use crate::coordinators::Coordinators;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
-use crate::link::Links;
+use crate::link::sources::LinkSources;
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Registry};
 use crate::logs::notices::Notices;
@@ -55,7 +55,7 @@ pub struct Broker {
     pub(crate) backups: Backups,
     pub(crate) replication: Replication,
     pub(crate) shares: Shares,
-    pub(crate) links: Links,
+    pub(crate) links: LinkSources,
     pub(crate) schemas: Schemas,
     pub(crate) records: RecordResources,
 }

@@ -13,4 +13,4 @@ pub use response::{
     LinkCheck, LinkDescription, LinkedPartitionDescription, LinkedTopicDescription,
 };
 pub use state::LinkState;
-pub use switch::{CoordinateSwitch, ImportedProducer, MovingGroup, Progress};
+pub use switch::{CoordinateSwitch, Progress};

@@ -85,9 +85,9 @@ messages! {
         action: LinkAction,
         /// True to run the checks without changing anything.
         dry_run: bool,
-        /// True if a switch denies WRITE at the source to all users but the link's.
+        /// True if a switch denies WRITE on the link's topics at the source.
         fence: bool,
-        /// True to leave or finish although something is lost. The checks list it.
+        /// True to finish although something is lost. The checks list it.
         force: bool,
     }
 
@@ -113,27 +113,18 @@ wire_enum! {
     /// A step in the life of a link.
     #[derive(Default)]
     LinkAction: i8 {
-        /// Starts to forward producers and groups to the source.
+        /// Stops copying, and makes this cluster accept new records. It cannot be undone.
         #[default]
-        Join = 0,
-        /// Stops forwarding.
-        Leave = 1,
-        /// Makes this cluster the origin of new records.
-        Switch = 2,
-        /// Makes the source the origin of new records again.
-        SwitchBack = 3,
+        Switch = 0,
         /// Ends the link. Its topics become ordinary topics.
-        Finish = 4,
+        Finish = 1,
     }
 }
 
 impl fmt::Display for LinkAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Self::Join => "join",
-            Self::Leave => "leave",
             Self::Switch => "switch",
-            Self::SwitchBack => "switch-back",
             Self::Finish => "finish",
         })
     }

@@ -7,7 +7,7 @@ messages! {
     /// The result of a check before a change.
     #[derive(Debug, Default)]
     LinkCheck {
-        /// The condition, such as "no client writes to the source directly".
+        /// The condition, such as "no producer writes to the source".
         check: String,
         /// True if the condition holds, or if `--force` overrides it.
         passed: bool,
@@ -43,9 +43,9 @@ messages! {
         name: String,
         /// The state.
         state: LinkState,
-        /// The time at which its copy began, or that of the last switch, in milliseconds since 1970.
+        /// The time at which its copy began, or that of the switch, in milliseconds since 1970.
         since_ms: i64,
-        /// The reason why copying, or copying back, has stopped, if it has.
+        /// The reason why copying has stopped, if it has.
         stopped: Option<String>,
         /// The number of partitions here.
         partition_count: i32,
@@ -61,6 +61,7 @@ messages! {
         /// The high watermark here.
         high_watermark: i64,
         /// The high watermark of the source in its latest fetch response, if there has been one.
+        /// After the switch, it is the offset at which the switch happened.
         source_high_watermark: Option<i64>,
         /// The reason why the partition is not being copied at the moment.
         problem: Option<String>,

@@ -53,8 +53,7 @@ const LINK_USER: &[Field] = &[
     field("server_key", Kind::Bytes),
 ];
 /// The first variant of `CoordinateSwitch`. Each of its topics is an id and a time.
-const REPORT: &[Field] =
-    &[field("variant", BYTE), field("topics", array(Kind::Fixed(24))), field("drains", BYTE)];
+const REPORT: &[Field] = &[field("variant", BYTE), field("topics", array(Kind::Fixed(24)))];
 const AFTER: Field = field("after", inline(&[TOPIC_ID, START, field("epoch", INT32)]));
 
 const SCHEMAS: &[(ApiKey, &[Field])] = &[

@@ -189,17 +189,15 @@ impl Plan {
         let length = Duration::from_secs(rng.random_range(20..36));
         let [mut source, mut here] = [1, 2].map(|bit| {
             let mut plan = Self::of(rng.random(), seed & bit != 0);
-            // After a switch, the sessions that are left behind must expire before the next one.
+            // A switch waits until the sessions of members that have vanished expire.
             plan.settings.push("group.consumer.session.timeout.ms=6000".into());
             Self { faults: faults(&mut rng, &plan.shape, length), length, is_long: false, ..plan }
         });
         // The clusters share a network, and the settings of each allow for the latency that it has drawn.
         here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
-        // Transactions rule out switching back, so few runs have them.
-        here.copiers /= 2;
         if seed.is_multiple_of(5) {
-            source.calm_down(&mut rng);
-            here.calm_down(&mut rng);
+            source.calm_down();
+            here.calm_down();
         } else {
             source.misbehave(&mut rng);
         }
@@ -207,15 +205,12 @@ impl Plan {
     }
 
     /// Removes the faults, and selects careful members with both group protocols.
-    fn calm_down(&mut self, rng: &mut SmallRng) {
+    fn calm_down(&mut self) {
         self.faults.clear();
         (self.members, self.subscribers, self.copiers, self.conduct) = (2, 2, 0, Conduct::Careful);
-        // On slower machines, a switch could hold requests for longer than the short sessions of the members last.
+        // On slower machines, the short sessions of the members could expire.
         self.shape.latency_max = self.shape.latency_max.min(Duration::from_millis(20));
         self.shape.work_max = self.shape.work_max.min(Duration::from_millis(15));
-        // With the default delay, a switch may begin while a group is still rejoining after the previous one.
-        let delay_ms = *[0, 3_000].choose(rng).expect("not empty");
-        self.settings.push(format!("group.initial.rebalance.delay.ms={delay_ms}"));
     }
 
     /// Adds the faults that make a source respond late, or lose records that consumers have read.

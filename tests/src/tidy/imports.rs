@@ -11,7 +11,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         &[
             "machine",
             "metadata partition",
-            "controller group share txn switch",
+            "controller group share txn",
             "coordinator",
             "reconcile",
             "restore",

@@ -270,22 +270,19 @@ fn unknown_pages_and_post_requests_are_rejected() {
 
 #[tokio::test]
 #[ignore = "slow: waits for a switch"]
-async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_source() {
+async fn the_metrics_of_a_link_follow_it_through_the_loss_of_its_source_and_a_switch() {
     let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
-    let old = Sapwood::start().expect("a source");
+    let mut old = Sapwood::start().expect("a source");
     let new = Sapwood::start_with(|properties| {
         properties.set("http.listener", &http.to_string());
     });
     let new = new.expect("a broker");
     let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
-    let write = async || here.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     let change = async |action| {
-        // The link is finished after its source is lost.
-        let force = action == LinkAction::Finish;
-        let change = LinkChange { link: "old".into(), action, force, ..LinkChange::default() };
+        let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };
         let checks = here.admin().change_link(change).await.expect("the change is valid");
-        assert!(checks.iter().all(|check| check.passed || check.is_forced), "{checks:?}");
+        assert!(checks.iter().all(|check| check.passed), "{checks:?}");
     };
     let reaches = async |metric: &str, labels: &str, is_right: fn(f64) -> bool| {
         let sample = format!("{OF_LINKS}{metric}{{link=\"old\"{labels}}}");
@@ -299,28 +296,20 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
     let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
     here.admin().create_link(spec).await.expect("the link is created");
     reaches("topics", ",state=\"copying\"", |count| count == 1.0).await;
-    change(LinkAction::Join).await;
-    write().await;
-    reaches("forwarded_requests_total", ",api=\"Produce\"", |count| count > 0.0).await;
+    source.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     reaches("copied_bytes_total", "", |bytes| bytes > 0.0).await;
     reaches("lag_records", partition, |lag| lag == 0.0).await;
-    let joined = Samples::of(http).expect("the page");
+    assert_every_link_metric_is_on(&Samples::of(http).expect("the page"));
 
-    change(LinkAction::Switch).await;
-    write().await;
-    reaches("topics", ",state=\"switched\"", |count| count == 1.0).await;
-    reaches("copied_back_bytes_total", "", |bytes| bytes > 0.0).await;
-    reaches("copy_back_lag_records", partition, |lag| lag == 0.0).await;
-    reaches("problems", "", |count| count == 0.0).await;
-    assert_every_link_metric_is_on(&[joined, Samples::of(http).expect("the page")]);
-
-    drop(old);
-    write().await;
-    reaches("copy_back_lag_records", partition, |lag| lag == 1.0).await;
-    reaches("errors_total", ",task=\"copy_back\"", |count| count > 0.0).await;
+    old.kill();
+    reaches("errors_total", "", |count| count > 0.0).await;
     reaches("problems", "", |count| count > 0.0).await;
     reaches("stopped_topics", "", |count| count == 0.0).await;
+    old.restart().expect("the source restarts");
+    reaches("problems", "", |count| count == 0.0).await;
 
+    change(LinkAction::Switch).await;
+    reaches("topics", ",state=\"switched\"", |count| count == 1.0).await;
     change(LinkAction::Finish).await;
     let is_gone = async || {
         Samples::of(http).is_ok_and(|page| page.of_metric("sapwood_link_topics").next().is_none())
@@ -329,11 +318,11 @@ async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_so
 }
 
 /// Covers the metrics that the other tests leave out because their brokers have no link.
-fn assert_every_link_metric_is_on(pages: &[Samples]) {
+fn assert_every_link_metric_is_on(page: &Samples) {
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
         .filter(|name| name.starts_with(OF_LINKS))
-        .filter(|name| pages.iter().all(|page| page.of_metric(name).next().is_none()))
+        .filter(|name| page.of_metric(name).next().is_none())
         .collect();
     assert_eq!(absent, Vec::<&str>::new(), "these metrics have no value");
 }

@@ -96,8 +96,6 @@ const UNCHECKED: &[&str] = &[
     "server restore",
     // These need Kafka's files, or a migration that is under way.
     "server adopt",
-    "link join",
-    "link leave",
     "link switch",
 ];
 

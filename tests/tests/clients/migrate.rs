@@ -31,8 +31,7 @@ fn the_plan_for_a_link_lists_the_differences_and_the_commands() {
     })
     .expect("a broker");
     let at = broker.address().to_string();
-    run_sapwood(&at, "topic create orders -p 2 -c message.timestamp.type=LogAppendTime")
-        .expect("a topic");
+    run_sapwood(&at, "topic create orders -p 2 -c cleanup.policy=compact").expect("a topic");
     let plan = plan(&at, "--to new:9092");
     assert_eq!(plan["method"], "link");
     assert_eq!(plan["partitions"], 2);

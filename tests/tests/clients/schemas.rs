@@ -91,7 +91,7 @@ fn a_serializer_gets_the_same_ids_before_during_and_after_the_switch_of_a_link()
 
     let writer = Serializers::Python.write(&url(&new), &[("PEER_REPEATS", "1")]);
     let mut writers = [writer.expect("a writer")];
-    for step in ["join old --wait 60s", "switch old --wait 60s", "finish old --yes"] {
+    for step in ["switch old --wait 60s", "finish old --yes"] {
         await_more_records(&mut writers, ROUND);
         run(&new, &format!("link {step}"));
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sapwood_tests::sim::{Scale, assert_repeatable, judge, run};
+use sapwood_tests::sim::{Scale, assert_repeatable, judge};
 
 /// The seeds for two clusters with a link.
 const LINK_SEEDS: std::ops::Range<u64> = 0..3;
@@ -10,33 +10,23 @@ const LINK_SEEDS: std::ops::Range<u64> = 0..3;
 const CARELESS_SEEDS: std::ops::Range<u64> = 0..8;
 
 #[test]
-fn links_keep_every_record_through_switches_and_faults() {
+fn links_keep_every_record_through_a_switch_and_faults() {
     let counts = judge("links_keep", &LINK_SEEDS, Scale::Link);
-    let kinds =
-        ["switch", "switch back", "fault at the source", "fault here", "run without faults"];
+    let kinds = ["switch", "fault at the source", "fault here", "run without faults"];
     assert_occurred(counts.as_ref(), &kinds, 1);
 }
 
 #[test]
 fn a_careless_operator_loses_only_what_a_forced_command_lists() {
     let counts = judge("careless", &CARELESS_SEEDS, Scale::Careless);
-    assert_occurred(counts.as_ref(), &["join", "switch", "refusal", "chain"], 1);
-}
-
-/// Regressions: after `leave`, a copy passed a gap that had held an abort marker (223). While the link was joined, `finish --force` took the
-/// source's offsets for those of the copy, and did not list an open transaction (253).
-#[test]
-fn the_seeds_that_have_found_faults_in_links_pass() {
-    for (seed, scale) in [(223, Scale::Careless), (253, Scale::Careless), (18, Scale::Link)] {
-        assert_eq!(run(seed, scale).violations, [], "seed {seed}");
-    }
+    assert_occurred(counts.as_ref(), &["switch", "refusal", "chain"], 1);
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn many_careless_migrations_pass() {
     let counts = judge("careless", &(CARELESS_SEEDS.end..2_000), Scale::Careless);
-    let commands = ["join", "leave", "switch", "switch back", "finish", "forced finish"];
+    let commands = ["switch", "finish", "forced finish"];
     assert_occurred(counts.as_ref(), &commands, 200);
     let cases = [
         "chain",
@@ -54,12 +44,17 @@ fn many_careless_migrations_pass() {
 #[ignore = "soak tier"]
 fn many_migrations_pass() {
     let counts = judge("links_keep", &(LINK_SEEDS.end..100), Scale::Link);
-    let common = ["switch", "switch back", "fault at the source", "fault here"];
+    let common = ["switch", "fault at the source", "fault here"];
     assert_occurred(counts.as_ref(), &common, 50);
     let faults = ["power cut", "kill", "cut connections", "late source", "lossy source"];
     assert_occurred(counts.as_ref(), &faults, 10);
-    let cases =
-        ["run without faults", "truncated copy", "writer before a switch", "writer after a switch"];
+    let cases = [
+        "run without faults",
+        "truncated copy",
+        "switch with transactions",
+        "writer before a switch",
+        "writer after a switch",
+    ];
     assert_occurred(counts.as_ref(), &cases, 5);
 }
 

@@ -13,7 +13,7 @@ section! {
     /// Sapwood-specific.
     password_encoder_secret: Option<Secret> = "password.encoder.secret", null, Check::Any, READ_ONLY;
     /// If true, links do not check that this cluster [denies what their source denies](../migrating/moving-in.md#access). Users can then read the copies
-    /// without permission at the source, and write to the source with the permissions of the link. Sapwood-specific.
+    /// without permission at the source. Sapwood-specific.
     link_allow_wider_access: bool = "link.allow.wider.access", "false", Check::Any, READ_ONLY;
     /// The URLs from which links may get OAuth tokens. Brokers send a link's client secret there, and the token to its source.
     /// Sapwood-specific.

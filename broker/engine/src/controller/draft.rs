@@ -127,7 +127,7 @@ impl Draft {
     }
 }
 
-/// Panics if the record reuses producer ids or a broker epoch, or skips a state of a link.
+/// Panics if the record reuses producer ids or a broker epoch, or undoes the switch of a link.
 fn check_record(record: &Record, image: &Image) {
     match record {
         Record::ProducerIds(ids) => {
@@ -138,11 +138,8 @@ fn check_record(record: &Record, image: &Image) {
         }
         Record::LinkedTopic(linked) => {
             let Some(was) = image.links().topic(linked.topic_id) else { return };
-            let (was, next) = (was.state, linked.topic.state);
-            assert!(
-                was == next || crate::link::may_become(was, next, false),
-                "a linked topic goes from {was} to {next}"
-            );
+            let is_undone = !was.state.is_copy() && linked.topic.state.is_copy();
+            assert!(!is_undone, "a switched topic becomes a copy again: {linked:?}");
         }
         _ => {}
     }

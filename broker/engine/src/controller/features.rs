@@ -9,9 +9,8 @@ use super::draft::Draft;
 use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    ClusterRecord, FeatureRecord, Image, KnownFeature, LINK_VERSION, METADATA_VERSION,
-    MetadataVersion, QuotaKey, REGISTRY_VERSION, REMOTE_VERSION, ResourceKind, SHARE_VERSION,
-    STORAGE_VERSION,
+    ClusterRecord, FeatureRecord, Image, KnownFeature, METADATA_VERSION, MetadataVersion, QuotaKey,
+    REGISTRY_VERSION, REMOTE_VERSION, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -148,8 +147,7 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
-        let disables_links = is_before_security || (*name == *LINK_VERSION && level == 0);
-        if disables_links && !image.links().is_empty() {
+        if is_before_security && !image.links().is_empty() {
             let message = format!(
                 "feature {name} cannot be set to level {level} while the cluster has links; finish them first"
             );

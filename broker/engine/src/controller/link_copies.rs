@@ -93,16 +93,15 @@ impl Controller {
     ) -> Result<CopiedTopics, ApiError> {
         let chosen_factor = find_link(&request.link, draft.image())?.spec.replication_factor;
         let state = draft.image().links().state(&request.link);
-        if !state.follows_source() {
+        if !state.is_copy() {
             return Ok(CopiedTopics::default());
         }
-        // Clients that have already moved here must be able to use a new topic.
         let first = LinkedTopic {
             link: request.link.clone(),
             source_id: TopicId::ZERO,
             state,
             since: now.wall,
-            epoch_shift: 0,
+            switch_offsets: Vec::new(),
             stopped: None,
         };
         let (mut copied, mut total) = (CopiedTopics::default(), 0);
@@ -196,10 +195,7 @@ impl Controller {
         if linked.is_recreated_as(source.source_id) {
             let reason =
                 format!("the topic was recreated at the source with id {}", source.source_id);
-            stop_topic(
-                StopLinkedTopic { topic: topic.id, reason: reason.into(), leader: None },
-                draft,
-            );
+            stop_topic(StopLinkedTopic { topic: topic.id, reason: reason.into() }, draft);
             return Ok(false);
         }
         if usize::try_from(source.partitions).is_ok_and(|count| count > topic.partitions.len()) {
@@ -298,7 +294,7 @@ pub fn is_tiering_key(key: &str) -> bool {
 pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, ApiError> {
     let CopyItems { link, changes } = request;
     find_link(&link, draft.image())?;
-    if !draft.image().links().state(&link).follows_source() {
+    if !draft.image().links().state(&link).is_copy() {
         return Ok(Vec::new());
     }
     let problems = changes.into_iter().filter_map(|change| {

@@ -1,21 +1,19 @@
-//! Links: their definitions and their states. [`crate::link`] has the legal transitions.
+//! Links: their definitions and their states. [`crate::link`] has the preconditions that brokers check.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
 use super::ApiError;
 use super::credentials::check_level;
 use super::draft::Draft;
-use crate::link::may_become;
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic, LinkedTopicRecord,
-    PartitionChangeRecord, Topic,
+    Image, LeaderChange, Link, LinkRecord, LinkedTopic, LinkedTopicRecord, PartitionChangeRecord,
+    Topic,
 };
 
 /// The maximum number of links. Each has its own tasks and connections on every broker.
@@ -41,13 +39,13 @@ pub struct PutLink {
     pub is_new: bool,
 }
 
-/// A request to change the state of a link.
+/// A request to switch a link: its copies begin to accept records.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ChangeLinkState {
+pub struct SwitchLink {
     /// The link as the broker has checked it.
     pub link: LinkVersion,
-    /// The new state.
-    pub to: LinkState,
+    /// For each of [`LinkVersion::topics`], the offsets at which both clusters' partitions end.
+    pub ends: Vec<Vec<Offset>>,
 }
 
 /// A request to end a link. Its topics, ACLs and quotas stay.
@@ -84,16 +82,13 @@ impl LinkVersion {
     }
 }
 
-/// A request to stop copying a topic, or copying it back. The stop is permanent, unless its reason is [`NOT_SELECTED`] or [`NOT_ENFORCED`].
+/// A request to stop copying a topic. The stop is permanent, unless its reason is [`NOT_SELECTED`] or [`NOT_ENFORCED`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StopLinkedTopic {
     /// The topic.
     pub topic: TopicId,
     /// The reason, for operators.
     pub reason: Arc<str>,
-    /// To stop copying back: the partition and the epoch of the leader that asks. A former leader may mistake its successor for another
-    /// producer, so it is ignored.
-    pub leader: Option<(PartitionIndex, LeaderEpoch)>,
 }
 
 /// A request to keep the leader epochs of copied partitions above those of the source, or to make that of the registry's topic jump.
@@ -105,10 +100,10 @@ pub struct RaiseLeaderEpochs {
 
 structs! {
     PutLink { spec, source_cluster_id, is_new }
-    ChangeLinkState { link, to }
+    SwitchLink { link, ends }
     FinishLink { link }
     LinkVersion { spec, topics }
-    StopLinkedTopic { topic, reason, leader }
+    StopLinkedTopic { topic, reason }
     RaiseLeaderEpochs { partitions }
 }
 
@@ -116,9 +111,6 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
     let PutLink { spec, source_cluster_id, is_new } = request;
     let (image, name) = (draft.image(), Arc::<str>::from(spec.name.as_str()));
     check_level(draft, "links")?;
-    if image.features().level(LINK_VERSION) == 0 {
-        return Err(invalid(format!("feature {LINK_VERSION} is disabled")));
-    }
     if is_new {
         check_new(&name, image)?;
     } else {
@@ -129,27 +121,10 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
                 held.source_cluster_id
             )));
         }
-        check_update(&held.spec, &spec, image.links().state(&name))?;
     }
     let link = Link { spec: Arc::unwrap_or_clone(spec), source_cluster_id };
     draft.add(LinkRecord { name, link: Some(Arc::new(link)) });
     Ok(())
-}
-
-/// Rejects an update that would move groups to the other cluster without a handover.
-fn check_update(old: &LinkSpec, new: &LinkSpec, state: LinkState) -> Result<(), ApiError> {
-    let excluded = BTreeSet::from_iter(&new.exclude_groups);
-    let keeps_exclusions = old.exclude_groups.iter().all(|one| excluded.contains(one));
-    let only_excludes = old.groups == new.groups && keeps_exclusions;
-    let refusal = match state {
-        LinkState::Switching | LinkState::SwitchingBack => "try again in a few seconds",
-        LinkState::Joined if !only_excludes || old.exclude_groups != new.exclude_groups => {
-            "leave it before you change its groups"
-        }
-        LinkState::Switched if !only_excludes => "you can only exclude more of its groups",
-        _ => return Ok(()),
-    };
-    Err(invalid(format!("the link is {state}; {refusal}")))
 }
 
 fn check_new(name: &str, image: &Image) -> Result<(), ApiError> {
@@ -164,58 +139,46 @@ fn check_new(name: &str, image: &Image) -> Result<(), ApiError> {
     Ok(())
 }
 
-pub(super) fn change_state(
-    now: Now,
-    request: &ChangeLinkState,
-    draft: &mut Draft,
-) -> Result<(), ApiError> {
-    let (image, to) = (draft.image().clone(), request.to);
-    check_change(request, &image)?;
-    let mut reversed = Vec::new();
-    for (topic, was) in linked_topics(&request.link.spec.name, &image) {
-        let is_reversed = was.state.is_copy() != to.is_copy();
-        let epoch_shift = match is_reversed && to.is_copy() {
-            true => highest_epoch(topic).get().saturating_add(1),
-            false => was.epoch_shift,
-        };
-        // Only a switch has waited for the copy to be complete.
-        let next = TimestampMs(was.since.get().saturating_add(1));
-        let since = if is_reversed || to.is_held() { now.wall.max(next) } else { next };
-        let linked = LinkedTopic { state: to, since, epoch_shift, ..was.clone() };
-        draft.add(LinkedTopicRecord { topic_id: topic.id, topic: linked });
-        reversed.extend(is_reversed.then_some(topic));
+pub(super) fn switch(now: Now, request: &SwitchLink, draft: &mut Draft) -> Result<(), ApiError> {
+    let image = draft.image().clone();
+    let name = request.link.spec.name.as_str();
+    request.link.check_current(&image)?;
+    check_can_switch(name, &image)?;
+    let topics = Vec::from_iter(linked_topics(name, &image));
+    let counts = topics.iter().map(|(topic, _)| topic.partitions.len());
+    if !counts.eq(request.ends.iter().map(Vec::len)) {
+        let message = "the link has copied new partitions during its checks; try again";
+        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
     }
-    // The partition changes come last, because a log entry may be split before any of them.
-    reversed.iter().for_each(|topic| renew_leaders(topic, draft));
-    Ok(())
-}
-
-fn check_change(request: &ChangeLinkState, image: &Image) -> Result<(), ApiError> {
-    let (name, to) = (request.link.spec.name.as_str(), request.to);
-    request.link.check_current(image)?;
-    check_can_move(name, image)?;
-    for (topic, LinkedTopic { state, stopped, .. }) in linked_topics(name, image) {
-        if !may_become(*state, to, false) {
-            return Err(invalid(format!("the link cannot go from {state} to {to}")));
-        }
-        if let Some(reason) = stopped.as_ref().filter(|_| !may_become(*state, to, true)) {
+    for (topic, copy) in &topics {
+        if let Some(reason) = &copy.stopped {
             return Err(invalid(format!("topic {} has stopped: {reason}", topic.name)));
         }
     }
+    for ((topic, copy), ends) in topics.iter().zip(&request.ends) {
+        // The time identifies the state, so it must increase even if the clock has gone back.
+        let since = now.wall.max(TimestampMs(copy.since.get().saturating_add(1)));
+        let state = LinkState::Switched;
+        let switched =
+            LinkedTopic { state, since, switch_offsets: ends.clone(), ..(*copy).clone() };
+        draft.add(LinkedTopicRecord { topic_id: topic.id, topic: switched });
+    }
+    // The partition changes come last, because a log entry may be split before any of them.
+    for (topic, _) in topics {
+        renew_leaders(topic, draft);
+    }
     Ok(())
 }
 
-/// Checks that a link may be beyond the state `copying`. Its topics store the state, and its groups could also belong to another link.
-pub fn check_can_move(name: &str, image: &Image) -> Result<(), ApiError> {
-    match image.links().moved() {
-        Some((other, state)) if **other != *name => Err(invalid(format!(
-            "link {other:?} is {state}; finish it first, because only one link at a time can move"
-        ))),
-        _ if image.links().topics_of(name).next().is_none() => {
-            Err(invalid("the link has no topics yet".into()))
-        }
-        _ => Ok(()),
+/// Checks that a link is still copying, and has topics, which store its state.
+pub fn check_can_switch(name: &str, image: &Image) -> Result<(), ApiError> {
+    if image.links().topics_of(name).next().is_none() {
+        return Err(invalid("the link has no topics yet".into()));
     }
+    if !image.links().state(name).is_copy() {
+        return Err(invalid("the link is switched already; it can only finish".into()));
+    }
+    Ok(())
 }
 
 pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiError> {
@@ -244,38 +207,26 @@ pub fn linked_topics<'a>(
     linked.filter_map(|(id, linked)| Some((image.topics().by_id(id)?, linked)))
 }
 
+/// Returns whether the topic was a running copy, and is now stopped.
 pub(super) fn stop_topic(request: StopLinkedTopic, draft: &mut Draft) -> bool {
-    let (image, id) = (draft.image(), request.topic);
-    let Some(held) = image.links().topic(id).filter(|held| held.stopped.is_none()) else {
+    let Some(held) = draft.image().links().topic(request.topic) else { return false };
+    if !held.state.is_copy() || held.stopped.is_some() {
         return false;
-    };
-    let applies = request.leader.map_or(held.state.is_copy(), |(index, epoch)| {
-        let partition = image.topics().by_id(id).and_then(|topic| topic.partition(index));
-        !held.state.is_copy() && partition.is_some_and(|it| it.leader_epoch == epoch)
-    });
-    if applies {
-        let topic = LinkedTopic { stopped: Some(request.reason), ..held.clone() };
-        draft.add(LinkedTopicRecord { topic_id: id, topic });
     }
-    applies
+    let topic = LinkedTopic { stopped: Some(request.reason), ..held.clone() };
+    draft.add(LinkedTopicRecord { topic_id: request.topic, topic });
+    true
 }
 
 /// Rejects the deletion of a linked topic, unless it is a stopped copy. If the source still has the topic, the link then copies it again.
 pub(super) fn check_deletable(topic: &Topic, image: &Image) -> Result<(), ApiError> {
     let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
-    let is_last = image.links().topics_of(&linked.link).nth(1).is_none();
     let advice = match linked.state {
         LinkState::Copying if linked.stopped.is_some() => return Ok(()),
-        LinkState::Joined if linked.stopped.is_some() && !is_last => return Ok(()),
-        // The link would lose its state, and its groups would change clusters without a handover.
-        LinkState::Joined if linked.stopped.is_some() => {
-            "leave the link before you delete its last topic"
-        }
         LinkState::Copying => {
             "exclude the topic from the link, or finish the link, before you delete it"
         }
-        LinkState::Joined => "delete it at the source first",
-        _ => "finish the link before you delete it",
+        LinkState::Switched => "finish the link before you delete it",
     };
     Err(refuse_local_change(topic, advice, image))
 }
@@ -286,18 +237,11 @@ pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Re
         if *above > EPOCH_MAX {
             outcome =
                 Err(invalid(format!("leader epoch {above} exceeds the maximum of {EPOCH_MAX}")));
-        } else if follows_source(*id, draft.image()) || is_registrys(*id, draft.image()) {
+        } else if draft.image().links().is_copy(*id) || is_registrys(*id, draft.image()) {
             raise_epoch(*id, *index, *above, draft);
         }
     }
     outcome
-}
-
-/// Returns whether a topic's epochs must exceed the source's. Those of `__transaction_state` are the coordinator epochs, and a partition
-/// rejects a transaction marker whose coordinator epoch is below that of a marker that was copied.
-fn follows_source(id: TopicId, image: &Image) -> bool {
-    let transactions = image.topic(TopicName::TRANSACTION_STATE);
-    image.links().is_copy(id) || transactions.is_some_and(|topic| topic.id == id)
 }
 
 fn is_registrys(id: TopicId, image: &Image) -> bool {
@@ -325,10 +269,6 @@ pub(super) fn raise_epoch(
         let change = PartitionChangeRecord { leader, ..partition.next_change(id, index) };
         draft.add(change);
     }
-}
-
-fn highest_epoch(topic: &Topic) -> LeaderEpoch {
-    topic.partitions.iter().map(|partition| partition.leader_epoch).max().unwrap_or_default()
 }
 
 /// Returns the link with this name.

@@ -88,8 +88,8 @@ pub use link_copies::{
     CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,
 };
 pub use links::{
-    ChangeLinkState, FinishLink, LinkVersion, NOT_ENFORCED, NOT_SELECTED, PutLink,
-    RaiseLeaderEpochs, StopLinkedTopic, check_can_move, check_unlinked, find_link, linked_topics,
+    FinishLink, LinkVersion, NOT_ENFORCED, NOT_SELECTED, PutLink, RaiseLeaderEpochs,
+    StopLinkedTopic, SwitchLink, check_can_switch, check_unlinked, find_link, linked_topics,
 };
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};

@@ -13,12 +13,12 @@ use super::{
     ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{BeginBackup, ClaimBackups, QueuesAtWork, UpdateRemoteLogs};
-use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
 use super::{Controller, Draft, completion, deletions, eligible, link_copies, links, remote};
 use super::{
     CopiedTopics, CopyItems, CopyTopics, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
     RestoreTopic, SettleTopics, TrashTopics,
 };
+use super::{FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -106,8 +106,8 @@ numbered! {
     18: DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
     /// Creates a link, or replaces its definition.
     27: PutLink => Result<(), ApiError>;
-    /// Changes the state of linked topics.
-    28: ChangeLinkState => Result<(), ApiError>;
+    /// Switches a link.
+    28: SwitchLink => Result<(), ApiError>;
     /// Ends a link.
     29: FinishLink => Result<(), ApiError>;
     /// A broker has found that a topic cannot be copied any further. The reply is false if it was not being copied.
@@ -154,7 +154,7 @@ impl Request {
             | Self::AlterPartition(_)
             | Self::ElectLeaders(_)
             | Self::DeleteAcls(_)
-            | Self::ChangeLinkState(_)
+            | Self::SwitchLink(_)
             | Self::FinishLink(_)
             | Self::StopLinkedTopic(_)
             | Self::RaiseLeaderEpochs(_)
@@ -233,7 +233,7 @@ impl Controller {
             CreateAcls(request) => self.create_acls(request, draft),
             DeleteAcls(request) => self.delete_acls(request, draft),
             PutLink(request) => links::put(request, draft),
-            ChangeLinkState(request) => links::change_state(now, &request, draft),
+            SwitchLink(request) => links::switch(now, &request, draft),
             FinishLink(request) => links::finish(&request, draft),
             StopLinkedTopic(request) => links::stop_topic(request, draft),
             RaiseLeaderEpochs(request) => links::raise_epochs(&request, draft),

@@ -1,12 +1,16 @@
-//! The rules of a link: its [states](Transition), and the [preconditions](Check) of the commands that change them.
+//! The rules of a link: the [preconditions](Check) of the commands that create, switch and finish it.
 //!
-//! A link moves as a whole. All of its topics, groups and transactional ids belong to one cluster at a time, and only one link of a
-//! cluster may be beyond the state `copying`. The module is pure: brokers compare the clusters, and report [`Obstacle`]s.
+//! ```text
+//! create ──► copying ──switch──► switched ──finish──► ordinary topics
+//! ```
+//!
+//! A link switches once and as a whole, while its clients are stopped. `finish --force` ends it in
+//! either state. The module is pure: brokers compare the clusters, and report [`Obstacle`]s.
 
 mod batches;
-mod life;
+mod observation;
 mod preconditions;
 
 pub use batches::have_diverged;
-pub use life::{Transition, may_become};
+pub use observation::{Observation, SourceEnd};
 pub use preconditions::{Check, Command, Obstacle, list};

@@ -5,7 +5,6 @@ use std::fmt;
 use protocol::link::{LinkAction, LinkCheck, LinkState};
 
 use self::Rule::{Force, Must, Skip};
-use super::Transition;
 
 /// The maximum number of items that one message names.
 const NAMED_MAX: usize = 10;
@@ -19,13 +18,10 @@ pub enum Check {
     Access,
     Topics,
     Settings,
-    Format,
-    CopyBack,
     Logs,
     Lag,
     Producers,
     Members,
-    RelayedMembers,
     Groups,
     TransactionalIds,
     Transactions,
@@ -45,24 +41,21 @@ enum Rule {
 
 /// The conditions, in the order in which they are reported, with the rule for each command.
 #[rustfmt::skip]
-const PRECONDITIONS: [(Check, [Rule; 6], &str); 16] = [
-    //                         create join  leave  switch back  finish
-    (Check::Clusters,         [Must,  Must, Force, Must,  Must, Force], "both clusters respond"),
-    (Check::Switched,         [Skip,  Skip, Skip,  Skip,  Skip, Force], "the link is switched"),
-    (Check::Access,           [Must,  Must, Skip,  Must,  Must, Skip ], "no user gains access through the link"),
-    (Check::Topics,           [Skip,  Must, Skip,  Must,  Must, Force], "both clusters have the same topics"),
-    (Check::Settings,         [Skip,  Must, Skip,  Must,  Must, Skip ], "settings and ACLs are the same"),
-    (Check::Format,           [Skip,  Must, Skip,  Skip,  Skip, Skip ], "the source writes message format 2"),
-    (Check::CopyBack,         [Skip,  Skip, Skip,  Skip,  Must, Skip ], "all records can be copied back"),
-    (Check::Logs,             [Skip,  Must, Skip,  Must,  Must, Force], "both clusters have the same records"),
-    (Check::Lag,              [Skip,  Skip, Skip,  Must,  Must, Skip ], "the lag is below one second of traffic"),
-    (Check::Producers,        [Skip,  Skip, Skip,  Must,  Skip, Skip ], "no client writes to the source directly"),
-    (Check::Members,          [Skip,  Skip, Skip,  Must,  Must, Force], "no group member is connected to the source"),
-    (Check::RelayedMembers,   [Skip,  Skip, Force, Skip,  Skip, Skip ], "no group member is connected through this cluster"),
-    (Check::Groups,           [Skip,  Must, Skip,  Must,  Must, Force], "every group keeps its offsets"),
-    (Check::TransactionalIds, [Skip,  Must, Skip,  Must,  Must, Force], "every transactional id keeps its producer"),
-    (Check::Transactions,     [Skip,  Skip, Skip,  Must,  Must, Force], "no transaction is left open"),
-    (Check::Replicas,         [Skip,  Skip, Skip,  Must,  Skip, Skip ], "enough replicas are in sync, and disks have space"),
+const PRECONDITIONS: [(Check, [Rule; 3], &str); 13] = [
+    //                         create switch finish
+    (Check::Clusters,         [Must,  Must,  Force], "both clusters respond"),
+    (Check::Switched,         [Skip,  Skip,  Force], "the link is switched"),
+    (Check::Access,           [Must,  Must,  Skip ], "no user gains access through the link"),
+    (Check::Topics,           [Skip,  Must,  Force], "both clusters have the same topics"),
+    (Check::Settings,         [Skip,  Must,  Skip ], "settings and ACLs are the same"),
+    (Check::Logs,             [Skip,  Must,  Force], "both clusters have the same records"),
+    (Check::Lag,              [Skip,  Must,  Skip ], "the copy has caught up"),
+    (Check::Producers,        [Skip,  Must,  Skip ], "no producer writes to the source"),
+    (Check::Members,          [Skip,  Must,  Force], "no group member is connected to the source"),
+    (Check::Groups,           [Skip,  Must,  Force], "every group keeps its offsets"),
+    (Check::TransactionalIds, [Skip,  Must,  Skip ], "no two producers share an id"),
+    (Check::Transactions,     [Skip,  Must,  Force], "no transaction is left open"),
+    (Check::Replicas,         [Skip,  Must,  Skip ], "enough replicas are in sync, and disks have space"),
 ];
 
 /// A command that has preconditions.
@@ -121,15 +114,12 @@ impl Command {
         checks
     }
 
-    fn rule(self, rules: &[Rule; 6]) -> Rule {
-        rules[match self {
-            Self::Define => 0,
-            Self::Change(LinkAction::Join) => 1,
-            Self::Change(LinkAction::Leave) => 2,
-            Self::Change(LinkAction::Switch) => 3,
-            Self::Change(LinkAction::SwitchBack) => 4,
-            Self::Change(LinkAction::Finish) => 5,
-        }]
+    fn rule(self, [define, switch, finish]: &[Rule; 3]) -> Rule {
+        match self {
+            Self::Define => *define,
+            Self::Change(LinkAction::Switch) => *switch,
+            Self::Change(LinkAction::Finish) => *finish,
+        }
     }
 }
 
@@ -152,7 +142,7 @@ impl Obstacle {
 
     /// Returns the obstacle as a problem of a link in this state, with the actions that it prevents. Returns `None` if it prevents none.
     pub fn as_problem(&self, state: LinkState) -> Option<String> {
-        let actions = Transition::all_from(state).map(|it| it.action);
+        let actions = state.actions().iter().copied();
         let prevented = actions.filter(|action| Command::Change(*action).needs(self.check));
         let prevented = list(prevented.map(|action| action.to_string()))?;
         Some(format!("{self} This prevents: {prevented}."))
@@ -207,11 +197,10 @@ mod tests {
     }
 
     #[test]
-    fn force_overrides_nothing_in_a_command_that_moves_clients() {
-        for action in [LinkAction::Join, LinkAction::Switch, LinkAction::SwitchBack] {
-            for (check, ..) in PRECONDITIONS {
-                assert_eq!(results(action, true, check), results(action, false, check));
-            }
+    fn force_overrides_nothing_in_a_switch() {
+        let action = LinkAction::Switch;
+        for (check, ..) in PRECONDITIONS {
+            assert_eq!(results(action, true, check), results(action, false, check));
         }
     }
 }

@@ -28,10 +28,6 @@ pub const SHARE_VERSION: &str = "share.version";
 /// Determines whether there may be streams groups (KIP-1071).
 const STREAMS_VERSION: &str = "streams.version";
 
-/// Determines whether the metadata may contain links. The first link enables it, so a cluster that has never had one can still be
-/// rolled back to a release without links. Clients do not see it.
-pub const LINK_VERSION: &str = "sapwood.link.version";
-
 /// Determines whether the metadata may contain deleted topics, and quotas of storage and partitions. Clients see it only while it is off,
 /// so that `sapwood cluster upgrade` finds it.
 pub const STORAGE_VERSION: &str = "sapwood.storage.version";
@@ -58,7 +54,6 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(GROUP_VERSION, 0, 1),
     known(SHARE_VERSION, 0, 2),
     known(STREAMS_VERSION, 0, 1),
-    known(LINK_VERSION, 0, 1),
     known(STORAGE_VERSION, 0, 1),
     known(REMOTE_VERSION, 0, 1),
     known(REGISTRY_VERSION, 0, 1),
@@ -67,7 +62,7 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
 impl KnownFeature {
     /// Returns whether the feature stays off until its first use, so that a cluster which never uses it can be rolled back.
     pub fn is_on_demand(&self) -> bool {
-        [LINK_VERSION, REMOTE_VERSION, REGISTRY_VERSION].contains(&&*self.name)
+        [REMOTE_VERSION, REGISTRY_VERSION].contains(&&*self.name)
     }
 }
 

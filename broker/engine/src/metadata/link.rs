@@ -3,10 +3,10 @@
 use std::fmt;
 use std::sync::Arc;
 
-use protocol::ids::{TimestampMs, TopicId};
+use protocol::ids::{Offset, TimestampMs, TopicId};
 use protocol::link::{LinkSetting, LinkSpec, LinkState};
 
-use super::codec::{CodecError, Field, Reader, codes, enums, structs};
+use super::codec::{codes, enums, structs};
 use super::quota::{QuotaEntity, QuotaKey};
 use super::security::{AclEntry, ResourcePattern};
 
@@ -28,22 +28,17 @@ pub struct LinkedTopic {
     pub source_id: TopicId,
     /// The state of the link, which all of its topics share.
     pub state: LinkState,
-    /// The time at which the copy began, or at which the last switch found it complete. It increases with every change of the state, so it
-    /// also identifies the change.
+    /// The time at which the copy began, or that of the switch. The switch increases it, so it also
+    /// identifies the state.
     pub since: TimestampMs,
-    /// The amount that is added to the leader epoch of each copied batch. It is 0 until the topic is switched back: the log then ends
-    /// with this cluster's epochs, which are above the source's, and the epochs in a log must not decrease.
-    pub epoch_shift: i32,
-    /// The reason why copying has stopped, if it has. After a switch, it applies to copying back.
+    /// The end of each partition at the switch, by index; empty before it. Any record that the
+    /// source has beyond these offsets is missing here.
+    pub switch_offsets: Vec<Offset>,
+    /// The reason why copying has stopped, if it has. A link with such a topic cannot switch.
     pub stopped: Option<Arc<str>>,
 }
 
 impl LinkedTopic {
-    /// Returns whether the topic is a copy that no longer follows its source.
-    pub fn is_stopped_copy(&self) -> bool {
-        self.state.is_copy() && self.stopped.is_some()
-    }
-
     /// Returns whether the source's topic of this name, which now has the id `found`, is not the one that was copied.
     pub fn is_recreated_as(&self, found: TopicId) -> bool {
         found != self.source_id && ![found, self.source_id].contains(&TopicId::ZERO)
@@ -72,26 +67,14 @@ impl fmt::Display for LinkedItem {
     }
 }
 
-/// The record ends with eight reserved bytes.
-impl Field for Link {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.spec.put(out);
-        self.source_cluster_id.put(out);
-        0_i64.put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let link = Self { spec: Field::take(input)?, source_cluster_id: Field::take(input)? };
-        i64::take(input).map(|_| link)
-    }
-}
-
 structs! {
+    Link { spec, source_cluster_id }
     LinkSetting { key, value }
     LinkSpec {
         name, bootstrap, settings, topics, exclude_topics, groups, exclude_groups, skip_acls, skip_quotas,
         replication_factor, bytes_per_second_max, fetch_bytes_max
     }
-    LinkedTopic { link, source_id, state, since, epoch_shift, stopped }
+    LinkedTopic { link, source_id, state, since, switch_offsets, stopped }
 }
 
 enums! {

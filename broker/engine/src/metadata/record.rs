@@ -267,7 +267,7 @@ records! {
         is_present: bool,
     }
 
-    /// A link to another cluster, or its end. The three kinds of link records also require the feature `sapwood.link.version`.
+    /// A link to another cluster, or its end.
     Link(LinkRecord) = 17, since [33] {
         /// The name of the link.
         name: Arc<str>,

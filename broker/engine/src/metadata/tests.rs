@@ -83,7 +83,7 @@ fn the_encoding_of_link_records_is_stable() {
         source_id: id(1),
         state: LinkState::Switched,
         since: protocol::ids::TimestampMs(4),
-        epoch_shift: 5,
+        switch_offsets: vec![protocol::ids::Offset(5)],
         stopped: None,
     };
     let item = LinkedItem::Quota((QuotaEntity::Topic(EntityName::Default), QuotaKey::Produced));
@@ -94,8 +94,8 @@ fn the_encoding_of_link_records_is_stable() {
     ];
     let id1 = "00000000000000000000000000000001";
     let golden = [
-        "251100 016c 01 016c 0162 01016b0176 010174 00 00 00 00 01 010003 00 00 0163 0000000000000000".to_owned(),
-        format!("321200 {id1} 016c {id1} 03 0000000000000004 00000005 00"),
+        "1d1100 016c 01 016c 0162 01016b0176 010174 00 00 00 00 01 010003 00 00 0163".to_owned(),
+        format!("371200 {id1} 016c {id1} 01 0000000000000004 01 0000000000000005 00"),
         "091300 01 02 00 01 01016c".to_owned(),
     ];
     let written = records.clone().map(|record| hex(&encoded(&[record])));

@@ -24,8 +24,6 @@ use super::{AppendError, Leader, Partition, TruncationError, Waiter};
 pub(super) struct Linked {
     /// The leader epoch in which the log was last truncated.
     truncated_in: Option<LeaderEpoch>,
-    /// The lowest high watermark that the source has reported in a leader epoch. No consumer has read beyond it in an earlier one.
-    source_end: Option<(LeaderEpoch, Offset)>,
 }
 
 /// The position of a copy. A response of the source applies only if the position is still the one for which it was requested.
@@ -48,10 +46,6 @@ pub struct SourceRecords {
     pub records: Bytes,
     /// The log start offset at the source.
     pub start: Offset,
-    /// The high watermark at the source.
-    pub end: Offset,
-    /// The amount to add to the leader epoch of each batch.
-    pub epoch_shift: i32,
 }
 
 /// The reason why records from the source were not appended.
@@ -116,11 +110,8 @@ impl<W: Waiter> Partition<W> {
         if self.copy_position() != Some(at) || at.is_truncated {
             return Err(CopyError::Outdated);
         }
-        let known = self.source_end().unwrap_or(source.end);
-        self.linked.get_or_insert_default().source_end =
-            Some((at.leader_epoch, known.min(source.end)));
         let latest = self.log.latest_epoch().max(at.last_epoch);
-        let records = with_local_epochs(source.records, source.epoch_shift, latest);
+        let records = with_epochs(source.records, latest);
         let epochs =
             batches(records.clone()).flatten().map(|batch| batch.header().partition_leader_epoch);
         if let Some(epoch) = epochs.max().filter(|epoch| *epoch >= at.leader_epoch) {
@@ -130,17 +121,6 @@ impl<W: Waiter> Partition<W> {
         self.settle();
         self.follow_start(source.start);
         Ok(bytes)
-    }
-
-    /// Returns whether the copy may lack records that consumers have read from it in an earlier leader epoch. It loses unsynced records in
-    /// a power failure, and copies them again.
-    pub fn may_lack_read_records(&self) -> bool {
-        self.is_linked() && self.source_end().is_none_or(|end| self.log.end_offset() < end)
-    }
-
-    fn source_end(&self) -> Option<Offset> {
-        let (epoch, end) = self.linked?.source_end?;
-        (epoch == self.leader().ok()?.epoch()).then_some(end)
     }
 
     /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
@@ -179,7 +159,7 @@ impl<W: Waiter> Partition<W> {
         if self.is_uploaded(offset) {
             return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
         }
-        self.linked = Some(Linked { truncated_in: Some(at.leader_epoch), source_end: None });
+        self.linked = Some(Linked { truncated_in: Some(at.leader_epoch) });
         let aligned = self.log.truncate_to(offset, lower_checkpoints);
         // Needed after a partial failure too: the high watermark must stay within the log.
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
@@ -188,13 +168,13 @@ impl<W: Waiter> Partition<W> {
     }
 }
 
-/// Adds `shift` to the leader epoch of each batch. The checksum does not cover that field.
+/// Gives each batch without a leader epoch one. The checksum does not cover that field.
 ///
 /// A batch that was converted from format 0 or 1 has no epoch, but replicas need one to find where their logs diverge. It gets the lowest
 /// epoch that it can have had: that of the record before it, or else the source's first. `latest` is the last epoch in the log.
-fn with_local_epochs(records: Bytes, shift: i32, mut latest: LeaderEpoch) -> Bytes {
+fn with_epochs(records: Bytes, mut latest: LeaderEpoch) -> Bytes {
     let has_epoch = |batch: &RecordBatch| batch.header().partition_leader_epoch.get() >= 0;
-    if shift == 0 && batches(records.clone()).flatten().all(|batch| has_epoch(&batch)) {
+    if batches(records.clone()).flatten().all(|batch| has_epoch(&batch)) {
         return records;
     }
     let mut out = Vec::with_capacity(records.len());
@@ -202,9 +182,10 @@ fn with_local_epochs(records: Bytes, shift: i32, mut latest: LeaderEpoch) -> Byt
         // The append reports the error.
         let Ok(batch) = batch else { return records };
         let header = batch.header();
-        latest = match has_epoch(&batch) {
-            true => LeaderEpoch(header.partition_leader_epoch.get().saturating_add(shift)),
-            false => latest.max(LeaderEpoch(shift)),
+        latest = if has_epoch(&batch) {
+            header.partition_leader_epoch
+        } else {
+            latest.max(LeaderEpoch(0))
         };
         let stamp =
             Stamp { base_offset: header.base_offset, leader_epoch: latest, log_append_time: None };
@@ -249,63 +230,35 @@ mod tests {
         batch.build(Offset::ZERO).expect("a batch").stamped(stamp).to_batch()
     }
 
-    fn copy(
-        partition: &mut Replica,
-        offset: i64,
-        epoch: i32,
-        shift: i32,
-    ) -> Result<usize, CopyError> {
+    fn copy(partition: &mut Replica, offset: i64, epoch: i32) -> Result<usize, CopyError> {
         let at = partition.copy_position().expect("the partition is linked");
         let records = batch(offset, epoch).into_bytes();
-        let source =
-            SourceRecords { records, start: Offset::ZERO, end: Offset(2), epoch_shift: shift };
+        let source = SourceRecords { records, start: Offset::ZERO };
         partition.append_from_source(at, source, TimestampMs(0))
     }
 
     #[test]
     fn batches_keep_their_offsets_epochs_and_gaps() {
         let mut partition = linked(5);
-        copy(&mut partition, 0, 2, 0).expect("copied");
-        copy(&mut partition, 7, 4, 0).expect("copied");
+        copy(&mut partition, 0, 2).expect("copied");
+        copy(&mut partition, 7, 4).expect("copied");
         assert_eq!(partition.offsets().high_watermark, Offset(8));
         assert_eq!(partition.end_of_epoch(LeaderEpoch(2)), Some((LeaderEpoch(2), Offset(7))));
     }
 
     #[test]
-    fn each_leader_epoch_first_catches_up_with_the_source() {
-        let mut partition = linked(5);
-        for (offset, may_lack) in [(0, true), (1, false)] {
-            copy(&mut partition, offset, 2, 0).expect("copied");
-            assert_eq!(partition.may_lack_read_records(), may_lack);
-        }
-        raise(&mut partition, 6);
-        assert!(partition.may_lack_read_records());
-    }
-
-    #[test]
     fn a_batch_waits_until_the_leader_epoch_is_above_its_own() {
         let mut partition = linked(5);
-        assert!(matches!(
-            copy(&mut partition, 0, 5, 0),
-            Err(CopyError::LaterEpoch(LeaderEpoch(5)))
-        ));
+        assert!(matches!(copy(&mut partition, 0, 5), Err(CopyError::LaterEpoch(LeaderEpoch(5)))));
         raise(&mut partition, 6);
-        copy(&mut partition, 0, 5, 0).expect("copied");
-    }
-
-    #[test]
-    fn a_shift_keeps_the_epochs_in_the_log_from_decreasing() {
-        let mut partition = linked(9);
-        copy(&mut partition, 0, 4, 0).expect("copied");
-        copy(&mut partition, 1, 1, 5).expect("copied");
-        assert_eq!(partition.log().latest_epoch(), LeaderEpoch(6));
+        copy(&mut partition, 0, 5).expect("copied");
     }
 
     #[test]
     fn a_batch_without_an_epoch_gets_that_of_the_record_before_it() {
         let mut partition = linked(9);
         for (offset, epoch) in [(0, -1), (1, 4), (2, -1)] {
-            copy(&mut partition, offset, epoch, 0).expect("copied");
+            copy(&mut partition, offset, epoch).expect("copied");
         }
         let epochs = [0, 1, 2].map(|offset| partition.log().epochs().epoch_at(Offset(offset)));
         assert_eq!(epochs, [0, 4, 4].map(|epoch| Some(LeaderEpoch(epoch))));
@@ -315,22 +268,22 @@ mod tests {
     fn nothing_is_copied_between_a_truncation_and_the_next_leader_epoch() {
         let mut partition = linked(5);
         for offset in 0..3 {
-            copy(&mut partition, offset, 2, 0).expect("copied");
+            copy(&mut partition, offset, 2).expect("copied");
         }
         assert_eq!(partition.diverges_at(LeaderEpoch(2), Offset(3)), None);
         assert_eq!(partition.diverges_at(LeaderEpoch(2), Offset(1)), Some(Offset(1)));
         let at = partition.copy_position().expect("the partition is linked");
         partition.align_with_source(at, Offset(1), |_| Ok(())).expect("truncated");
         assert_eq!(partition.offsets().high_watermark, Offset(1));
-        assert!(matches!(copy(&mut partition, 1, 3, 0), Err(CopyError::Outdated)));
+        assert!(matches!(copy(&mut partition, 1, 3), Err(CopyError::Outdated)));
         raise(&mut partition, 6);
-        copy(&mut partition, 1, 3, 0).expect("copied");
+        copy(&mut partition, 1, 3).expect("copied");
     }
 
     #[test]
     fn the_offsets_stay_in_order_when_the_log_start_jumps() {
         let mut partition = linked(5);
-        copy(&mut partition, 0, 2, 0).expect("copied");
+        copy(&mut partition, 0, 2).expect("copied");
         let at = partition.copy_position().expect("the partition is linked");
         partition.align_with_source(at, Offset(100), |_| Ok(())).expect("restarted");
         let offsets = partition.offsets();
@@ -355,7 +308,7 @@ mod tests {
     fn uploaded(end: i64) -> Replica {
         let mut partition = linked(5);
         for offset in 0..3 {
-            copy(&mut partition, offset, 2, 0).expect("copied");
+            copy(&mut partition, offset, 2).expect("copied");
         }
         let id = SpanId { epoch: LeaderEpoch(4), number: 1 };
         let spans = [Span { id, first: Offset::ZERO, end: Offset(end) }].into();

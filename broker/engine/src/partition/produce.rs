@@ -136,16 +136,6 @@ impl<W: Waiter> Partition<W> {
         self.deferred.note(deferred::first(batches), self.log.producers(), now);
     }
 
-    /// Returns whether the source of a link might append these batches before a [deferred](Self::defer) one of the same producer.
-    pub fn overtakes(&self, batches: &[RecordBatch], now: TimestampMs) -> bool {
-        self.deferred.overtakes(deferred::first(batches), self.log.producers(), now)
-    }
-
-    /// Notes that the source of a link has appended these batches.
-    pub fn note_forwarded(&mut self, batches: &[RecordBatch]) {
-        self.deferred.forget(deferred::first(batches).map(|(producer, _)| producer));
-    }
-
     /// Returns the leader epoch if records may be appended now.
     fn may_append(&self, all: Option<&AllReplicas<W>>) -> Result<LeaderEpoch, ProduceError> {
         let leader = self.leader().map_err(AppendError::NotLeader)?;

@@ -64,9 +64,9 @@ fn backup() -> Backup {
     let linked = LinkedTopic {
         link: "kafka".into(),
         source_id: LOGS,
-        state: LinkState::Joined,
+        state: LinkState::Copying,
         since: TimestampMs(0),
-        epoch_shift: 0,
+        switch_offsets: Vec::new(),
         stopped: None,
     };
     let broker = BrokerRecord {

@@ -99,19 +99,6 @@ pub struct EndTransaction {
     pub next: Option<Producer>,
 }
 
-/// A link's switch moves a transactional id here from another cluster, where it has no open transaction.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ImportProducer {
-    /// The transactional id.
-    pub id: TransactionalId,
-    /// The current producer at the other cluster, which continues here.
-    pub producer: Producer,
-    /// The transaction timeout.
-    pub timeout: Duration,
-    /// The outcome of its last transaction, if it had one. The producer may repeat the request that ended it.
-    pub outcome: Option<Outcome>,
-}
-
 /// Describes a transactional id for an administrator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribeTransaction {
@@ -158,8 +145,6 @@ requests! {
     VerifyPartitions => Result<BTreeSet<TopicPartition>, ErrorCode>;
     /// Ends a transaction. Once the outcome is decided, returns the producer id and epoch for the next transaction.
     EndTransaction => Result<Producer, ErrorCode>;
-    /// Replaces the producer of a transactional id. Fails if the id has an open transaction here.
-    ImportProducer => Result<(), ErrorCode>;
     /// Describes a transactional id.
     DescribeTransaction => Described;
     /// Lists the transactional ids of this coordinator.
@@ -174,7 +159,6 @@ impl Request {
             Self::AddPartitions(request) => Some(&request.id),
             Self::VerifyPartitions(request) => Some(&request.id),
             Self::EndTransaction(request) => Some(&request.id),
-            Self::ImportProducer(request) => Some(&request.id),
             Self::DescribeTransaction(request) => Some(&request.id),
             Self::ListTransactions(_) => None,
         }
@@ -187,7 +171,6 @@ impl Request {
             Self::AddPartitions(_) => Reply::AddPartitions(Err(error)),
             Self::VerifyPartitions(_) => Reply::VerifyPartitions(Err(error)),
             Self::EndTransaction(_) => Reply::EndTransaction(Err(error)),
-            Self::ImportProducer(_) => Reply::ImportProducer(Err(error)),
             Self::DescribeTransaction(request) => {
                 Reply::DescribeTransaction(Described { id: request.id, found: Err(error) })
             }
@@ -206,7 +189,6 @@ impl Reply {
             Self::AddPartitions(_) => Self::AddPartitions(Err(error)),
             Self::VerifyPartitions(_) => Self::VerifyPartitions(Err(error)),
             Self::EndTransaction(_) => Self::EndTransaction(Err(error)),
-            Self::ImportProducer(_) => Self::ImportProducer(Err(error)),
             Self::DescribeTransaction(described) => {
                 Self::DescribeTransaction(Described { found: Err(error), ..described })
             }

@@ -179,7 +179,6 @@ impl Coordinator {
             Request::AddPartitions(request) => self.add(now, request, out),
             Request::VerifyPartitions(request) => self.verify(request),
             Request::EndTransaction(request) => self.end(now, request, out),
-            Request::ImportProducer(request) => self.import(now, request, out),
             Request::DescribeTransaction(request) => {
                 let found = self.stored.get(&request.id).cloned();
                 let found = found.ok_or(ErrorCode::TransactionalIdNotFound);

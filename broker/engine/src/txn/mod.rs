@@ -44,7 +44,6 @@ mod config;
 mod ending;
 mod footprint;
 mod ids;
-mod import;
 mod input;
 mod inspect;
 mod machine;
@@ -57,8 +56,8 @@ pub use ids::TransactionalId;
 
 pub use crate::machine::Producer;
 pub use input::{
-    AddPartitions, DescribeTransaction, Described, EndTransaction, ImportProducer, InitProducer,
-    Input, ListTransactions, Markers, Output, Reply, Request, TransactionListing, TypedRequest,
+    AddPartitions, DescribeTransaction, Described, EndTransaction, InitProducer, Input,
+    ListTransactions, Markers, Output, Reply, Request, TransactionListing, TypedRequest,
     VerifyPartitions,
 };
 pub use machine::Coordinator;

@@ -142,11 +142,6 @@ impl Meter {
         pause
     }
 
-    /// Throttles the client without charging it.
-    pub(super) fn pause_at_least(&self, pause: Duration) {
-        self.pause.at_least(pause);
-    }
-
     /// Shortens the pause of a client whose locks would otherwise expire. It still gets no records until it is within its quota.
     pub(super) fn pause_at_most(&self, limit: Duration) {
         self.pause.take().into_iter().for_each(|pause| self.pause.at_least(pause.min(limit)));
@@ -154,11 +149,7 @@ impl Meter {
 
     /// Returns the time for which the client gets no records of a topic, because it or the topic is over a quota.
     pub(super) fn withholds(&self, topic: &str) -> Duration {
-        self.time_until_allowed(QuotaKey::Fetched, topic)
-    }
-
-    /// Returns the time until both the client and a topic are within their quotas.
-    pub(super) fn time_until_allowed(&self, key: QuotaKey, topic: &str) -> Duration {
+        let key = QuotaKey::Fetched;
         let quotas = self.image.quotas().of_topic(key, topic).chain(self.client_quota(key));
         quotas.map(|quota| self.record(key, quota, 0)).max().unwrap_or_default()
     }

@@ -25,7 +25,6 @@ mod pattern;
 mod peer;
 mod pipeline;
 mod records;
-mod relay;
 mod security;
 mod shape;
 mod share;

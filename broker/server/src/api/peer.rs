@@ -8,7 +8,6 @@ use std::time::Duration;
 use protocol::impersonation::Impersonation;
 use protocol::{ApiKey, ErrorCode};
 
-use super::relay::Upstream;
 use crate::Broker;
 use crate::access::audit::{ANONYMOUS, Client, Interface};
 use crate::access::auth::{ListenerAuth, Login, PrincipalCell};
@@ -93,15 +92,11 @@ pub(crate) struct ClientConnection {
     user: PrincipalCell,
     /// The principal that a super user has switched the connection to.
     impersonated: Option<Arc<str>>,
-    /// Its connections to the source of a link, once a request has been forwarded.
-    pub(super) upstream: Option<Upstream>,
-    /// True if ApiVersions has told it to use the older transaction protocol of a link's source.
-    pub(super) has_narrowed_transactions: bool,
     /// The share sessions that it has opened, which end with it.
     pub(crate) share_sessions: Vec<SessionGuard>,
 }
 
-/// The part of a peer that a request keeps while a link delays it.
+/// The part of a peer that a request keeps while it waits for another broker.
 #[derive(Debug)]
 pub(super) struct Identity {
     address: SocketAddr,
@@ -149,8 +144,6 @@ impl ClientConnection {
             is_audited: false,
             user: PrincipalCell::default(),
             impersonated: None,
-            upstream: None,
-            has_narrowed_transactions: false,
             share_sessions: Vec::new(),
         }
     }

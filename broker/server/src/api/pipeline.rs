@@ -13,12 +13,11 @@ use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
 use super::access::{Amendments, Gate};
-use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
+use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse};
 use super::cluster::api_versions;
 use super::join_attempt::JoinAttempt;
 use super::meter::Meter;
 use super::peer::{ClientConnection, EndpointType};
-use super::relay::Relayed;
 use super::security::sasl_authenticate;
 use super::shape::Rejection;
 use super::{cost, extensions, served};
@@ -43,8 +42,6 @@ pub(super) struct Row {
     pub(super) key: ApiKey,
     pub(super) versions: RangeInclusive<i16>,
     pub(super) on_controllers: bool,
-    /// True if a link forwards requests to its source in the client's version.
-    pub(super) is_forwarded: bool,
     #[cfg_attr(
         not(test),
         expect(dead_code, reason = "a test generates the documentation from it")
@@ -60,19 +57,9 @@ pub(super) const fn row<A: Api>() -> Row {
         key: A::NAME,
         versions: A::VERSIONS,
         on_controllers: A::ON_CONTROLLERS,
-        is_forwarded: false,
         needs: A::NEEDS,
         before_authentication: A::BEFORE_AUTHENTICATION,
-        serve: |call, body| serve(call, body, A::handle),
-    }
-}
-
-/// Returns the entry for an API whose requests a link may forward to its source.
-pub(super) const fn relayed<A: Relayed>() -> Row {
-    Row {
-        is_forwarded: A::IS_FORWARDED,
-        serve: |call, body| serve(call, body, A::relay),
-        ..row::<A>()
+        serve: serve::<A>,
     }
 }
 
@@ -182,25 +169,18 @@ impl Dispatcher {
     }
 }
 
-fn serve<A: Api>(
-    call: Call<'_>,
-    body: &mut Bytes,
-    handle: fn(Call<'_>, A) -> Stage<A::Response>,
-) -> Result<RawResponse, DecodeError> {
+fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<RawResponse, DecodeError> {
     let checked = codec::check::<A>(call.version(), body)?;
     call.peer.request_cost = cost::of_body(A::KEY, checked.size(), checked.measure());
     let is_large = checked.elements() > INLINE_ITEMS_MAX
         || (A::KEY == ApiKey::DescribeCluster && checked.size() > INLINE_EXTENSION_BYTES_MAX);
     let workers = call.broker.platform.workers.clone();
-    workers
-        .clone()
-        .block_in_place_if(is_large, || process(call, checked, handle, is_large, workers))
+    workers.clone().block_in_place_if(is_large, || process(call, checked, is_large, workers))
 }
 
 fn process<A: Api>(
     call: Call<'_>,
     checked: Checked<'_, A>,
-    handle: fn(Call<'_>, A) -> Stage<A::Response>,
     is_large: bool,
     workers: Workers,
 ) -> Result<RawResponse, DecodeError> {
@@ -227,7 +207,7 @@ fn process<A: Api>(
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
     let (stage, amendments) = match admitted {
-        Ok(amendments) => (handle(call, request), Some(amendments)),
+        Ok(amendments) => (A::handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),
     };
     Ok(stage.map(move |mut response| {

@@ -13,9 +13,7 @@ use crate::api::RecordResources;
 use crate::backups::Backups;
 use crate::coordinators::Coordinators;
 use crate::coordinators::coordinator_map::Services;
-use crate::link::Links;
 use crate::link::sources::LinkSources;
-use crate::link::switching::Switching;
 use crate::logs::dirs::LogDirs;
 use crate::logs::sync::wake_queue::WakeQueue;
 use crate::logs::{self, Partitions};
@@ -105,7 +103,7 @@ impl Parts {
             backups: Backups::default(),
             replication: Replication::default(),
             shares: Shares::default(),
-            links: Links { sources, switching: Switching::default() },
+            links: sources,
             schemas: Schemas::default(),
             records: RecordResources::new(&platform, Unpacking::new(budget)),
             metrics,

@@ -1,8 +1,8 @@
 //! Access: a link must not let a user do what the source denies.
 //!
-//! Brokers read the source, and forward requests to it, as the link's user. Only this cluster's ACLs then stand between a client and the
-//! source's records. They must be enforced, and for the link's resources they must be the source's. `link.allow.wider.access` leaves all of
-//! that to the operator.
+//! Brokers read the source as the link's user. Only this cluster's ACLs then stand between a client
+//! and the source's records. They must be enforced, and for the link's topics they must be the
+//! source's. `link.allow.wider.access` leaves all of that to the operator.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use protocol::ErrorCode;
 use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use protocol::link::LinkState;
 
-use super::sources::{LinkSource, Selection};
+use super::sources::Selection;
 use crate::Broker;
 
 /// The authorization of a source.
@@ -81,25 +81,17 @@ fn matches(pattern: &ResourcePattern, name: &str) -> bool {
     }
 }
 
-/// Returns whether an entry lets its user read or change one of these topics or, in a link that forwards, its groups or transactions.
+/// Returns whether an entry lets its user read or change one of these topics.
 pub(super) fn grants_access<'a>(
     (pattern, entry): (&ResourcePattern, &AclEntry),
-    source: &LinkSource,
     mut topics: impl Iterator<Item = &'a str>,
-    forwards: bool,
 ) -> bool {
     let only_describes =
         matches!(entry.operation, Operation::Describe | Operation::DescribeConfigs);
     entry.permission == Permission::Allow
         && !only_describes
-        && match pattern.resource {
-            ResourceType::Topic => topics.any(|name| matches(pattern, name)),
-            ResourceType::Group => {
-                forwards && (!is_literal(pattern) || source.groups.has(&pattern.name))
-            }
-            ResourceType::TransactionalId => forwards,
-            _ => false,
-        }
+        && pattern.resource == ResourceType::Topic
+        && topics.any(|name| matches(pattern, name))
 }
 
 /// Rejects a new ACL entry that grants access to the resources of a link whose source decides on that.
@@ -125,14 +117,8 @@ pub(super) fn check_grant(
     }
     let image = broker.image();
     for link in governed_links(broker, &image).filter(|link| Some(*link) != except) {
-        let source = broker.link_source(link)?;
         let topics = linked_topics(link, &image).map(|(topic, _)| topic.name.as_str());
-        if grants_access(
-            (pattern, entry),
-            &source,
-            topics,
-            image.links().state(link).is_forwarded(),
-        ) {
+        if grants_access((pattern, entry), topics) {
             return Err(refusal(link));
         }
     }

@@ -1,12 +1,10 @@
 //! The requests of operators. Any broker handles them.
 
-use engine::controller::{
-    AlterCredentials, ApiError, FeatureUpdate, PutLink, UpdateFeatures, UserChange, linked_topics,
-};
+use engine::controller::{AlterCredentials, ApiError, PutLink, UserChange};
 use engine::link::{Check, Command};
-use engine::metadata::{LINK_VERSION, ScramCredential};
+use engine::metadata::ScramCredential;
 use protocol::ids::TopicName;
-use protocol::link::{LinkSpec, LinkState, LinkUser};
+use protocol::link::{LinkSpec, LinkUser};
 use protocol::sasl::scram::{Keys, ScramHash};
 use protocol::{ApiKey, ErrorCode};
 use tracing::info;
@@ -29,14 +27,13 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let (config, platform) = (broker.config(), &broker.platform);
     spec.settings =
         client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
-    let source = broker.links.sources.prepare(spec, &config, platform)?;
+    let source = broker.links.prepare(spec, &config, platform)?;
     let cluster_id = probe(broker, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;
-    check_selection(broker, &source).map_err(invalid)?;
     let survey = Box::pin(Survey::take(broker, &source)).await.map_err(invalid)?;
     let state = broker.image().links().state(&source.spec.name);
-    let mut obstacles = survey.obstacles(broker, &source, state.is_forwarded());
+    let mut obstacles = survey.obstacles(broker, &source);
     // After the switch, this cluster decides who has access.
     obstacles.retain(|it| {
         Command::Define.needs(it.check) && (it.check != Check::Access || state.is_copy())
@@ -44,35 +41,11 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     if let Some(obstacle) = obstacles.first() {
         return Err(ApiError::new(ErrorCode::PolicyViolation, obstacle.to_string()));
     }
-    enable_links(broker).await?;
     let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
     broker.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");
     Ok(())
-}
-
-/// Enables the feature of links. This fails while a node runs a release that could not read their records.
-async fn enable_links(broker: &Broker) -> Result<(), ApiError> {
-    let update = FeatureUpdate { name: LINK_VERSION.into(), level: 1, allow_downgrade: false };
-    let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.controller.submit(enable).await?.map_err(|refusal| {
-        let message = format!("upgrade all nodes before you create a link: {}", refusal.message);
-        ApiError::new(refusal.code, message)
-    })
-}
-
-/// Rejects an update that would drop a topic from a link whose clients have moved.
-fn check_selection(broker: &Broker, source: &LinkSource) -> Result<(), String> {
-    let image = broker.image();
-    let mut dropped = linked_topics(&source.spec.name, &image).filter(|(topic, linked)| {
-        linked.state != LinkState::Copying
-            && !linked.is_stopped_copy()
-            && !source.topics.has(&topic.name)
-    });
-    dropped.next().map_or(Ok(()), |(topic, linked)| {
-        Err(format!("the link is {}, so it must keep selecting topic {}", linked.state, topic.name))
-    })
 }
 
 fn check_limits(spec: &LinkSpec) -> Result<(), String> {

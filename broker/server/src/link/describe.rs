@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use client::settings::Settings;
 use engine::controller::{ApiError, find_link};
-use engine::link::Transition;
 use engine::metadata::{Image, Link, LinkedTopic, Topic};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
@@ -73,7 +72,7 @@ fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
     topics.sort_by(|one, other| one.name.cmp(&other.name));
     let source_cluster_id = link.source_cluster_id.to_string();
     let state = image.links().state(&spec.name);
-    let actions = Transition::all_from(state).map(|it| it.action).collect();
+    let actions = state.actions().to_vec();
     LinkDescription { spec, source_cluster_id, state, actions, topics, problems, events }
 }
 
@@ -86,9 +85,8 @@ fn topic(
     let registry = broker.partitions.registry.topics();
     let hosted =
         registry.by_id(topic.id).into_iter().flat_map(|topic| topic.partitions.iter().flatten());
-    let is_copy = linked.state.is_copy();
     let partitions =
-        hosted.filter_map(|hosted| partition(broker, source, hosted, is_copy)).collect();
+        hosted.filter_map(|hosted| partition(broker, source, hosted, linked)).collect();
     LinkedTopicDescription {
         name: topic.name.to_string(),
         state: linked.state,
@@ -104,16 +102,14 @@ fn partition(
     broker: &Broker,
     source: Option<&LinkSource>,
     hosted: &Arc<HostedPartition>,
-    is_copy: bool,
+    linked: &LinkedTopic,
 ) -> Option<LinkedPartitionDescription> {
     let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
     let high_watermark = led?.offsets().high_watermark.get();
     let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
     let progress = progress.unwrap_or_default();
-    let source_end = match is_copy {
-        true => progress.source_high_watermark,
-        false => source.and_then(|source| source.copied_back.lock().get(&hosted.key()).copied()),
-    };
+    let place = usize::try_from(hosted.id.partition.get()).ok()?;
+    let source_end = linked.switch_offsets.get(place).copied().or(progress.source_high_watermark);
     Some(LinkedPartitionDescription {
         index: hosted.id.partition.get(),
         high_watermark,

@@ -7,10 +7,8 @@ use protocol::link::{LinkDescription, LinkState};
 
 use super::describe;
 use crate::Broker;
-use crate::telemetry::rows::{
-    LINK_COPY_BACK_LAG, LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS,
-};
-use crate::telemetry::{MetricRow, OTHERS, Page};
+use crate::telemetry::rows::{LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS};
+use crate::telemetry::{OTHERS, Page};
 
 /// Adds the metrics of all links.
 pub fn observe(broker: &Broker, page: &mut Page) {
@@ -44,40 +42,27 @@ fn states(link: &LinkDescription, page: &mut Page) {
 type Lag<'a> = (&'a str, i32, i64);
 
 fn lags(link: &LinkDescription, listed_max: usize, page: &mut Page) {
-    let (mut copies, mut copies_back) = (Vec::new(), Vec::new());
-    for topic in &link.topics {
+    let mut lags = Vec::new();
+    for topic in link.topics.iter().filter(|topic| topic.state.is_copy()) {
         for partition in &topic.partitions {
-            let (list, lag) = if topic.state.is_copy() {
-                (&mut copies, partition.lag())
-            } else {
-                let end = partition.source_high_watermark;
-                let lag = end.map(|end| partition.high_watermark.saturating_sub(end).max(0));
-                (&mut copies_back, lag)
-            };
-            list.extend(lag.map(|lag| (topic.name.as_str(), partition.index, lag)));
+            if let Some(lag) = partition.lag() {
+                lags.push((topic.name.as_str(), partition.index, lag));
+            }
         }
     }
-    let name = link.spec.name.as_str();
-    largest(&LINK_LAG, name, &mut copies, listed_max, page);
-    largest(&LINK_COPY_BACK_LAG, name, &mut copies_back, listed_max, page);
+    largest(&link.spec.name, &mut lags, listed_max, page);
 }
 
 /// Adds the largest lags, and the sum of the others.
-fn largest(
-    row: &'static MetricRow,
-    link: &str,
-    lags: &mut [Lag<'_>],
-    listed_max: usize,
-    page: &mut Page,
-) {
+fn largest(link: &str, lags: &mut [Lag<'_>], listed_max: usize, page: &mut Page) {
     lags.sort_by_key(|(.., lag)| Reverse(*lag));
     let (listed, omitted) = lags.split_at(listed_max.min(lags.len()));
     for &(topic, index, lag) in listed {
-        page.sample(row, &[link, topic, &index.to_string()], lag as f64);
+        page.sample(&LINK_LAG, &[link, topic, &index.to_string()], lag as f64);
     }
     if !omitted.is_empty() {
         page.sample(
-            row,
+            &LINK_LAG,
             &[link, OTHERS, OTHERS],
             omitted.iter().map(|(.., lag)| *lag as f64).sum(),
         );
@@ -92,7 +77,7 @@ mod tests {
     #[test]
     fn beyond_the_limit_the_smaller_lags_are_summed() {
         let mut page = Page::new(&[]);
-        largest(&LINK_LAG, "old", &mut [("a", 0, 1), ("a", 1, 9), ("b", 0, 2)], 1, &mut page);
+        largest("old", &mut [("a", 0, 1), ("a", 1, 9), ("b", 0, 2)], 1, &mut page);
         let text = page.finish(&DROPPED_SERIES);
         let lags = text.lines().filter_map(|line| line.strip_prefix("sapwood_link_lag_records"));
         let expected = [

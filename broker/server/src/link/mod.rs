@@ -10,8 +10,8 @@
 //! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
-//! `admin` handles the requests of operators, and `change` those that move a link between the clusters, once `compare` has found no
-//! obstacle. After a switch, `upkeep` copies records and offsets back. See docs/decisions/links.md and docs/decisions/switch.md.
+//! `admin` handles the requests of operators, and `change` switches or finishes a link once
+//! `compare` has found no obstacle. See docs/decisions/links.md.
 
 pub(crate) mod access;
 pub(crate) mod admin;
@@ -19,7 +19,6 @@ pub(crate) mod change;
 pub(crate) mod client_settings;
 mod compare;
 mod copier;
-mod copy_back;
 pub(crate) mod describe;
 pub mod metrics;
 mod offsets;
@@ -30,10 +29,7 @@ mod security;
 mod settings;
 pub(crate) mod sources;
 mod survey;
-pub(crate) mod switching;
 mod topics;
-mod upkeep;
-pub(crate) mod upstreams;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,30 +37,21 @@ use std::time::Duration;
 
 use engine::controller::StopLinkedTopic;
 use platform::Tasks;
-use protocol::ids::{LeaderEpoch, PartitionIndex, TopicId};
+use protocol::ids::TopicId;
 use protocol::link::LinkSpec;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tracing::{error, warn};
 
-use self::sources::{LinkSource, LinkSources};
-use self::switching::Switching;
+use self::sources::LinkSource;
 use crate::Broker;
 
 /// The delay before the tasks of a link start again, after a panic or after its secrets could not be decrypted.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-/// The part of a broker that copies from other clusters, and forwards to them.
-#[derive(Debug)]
-pub(crate) struct Links {
-    pub(crate) sources: LinkSources,
-    pub(crate) switching: Switching,
-}
-
 /// Starts the tasks that follow the links in the metadata.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.restarted("the copying of links", broker, run);
-    tasks.vital("the upkeep of links", upkeep::run(Arc::clone(broker)));
 }
 
 /// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it aborts all of them.
@@ -75,7 +62,7 @@ async fn run(broker: Arc<Broker>) {
     loop {
         let links = images.borrow_and_update().links().clone();
         running.retain(|name, (spec, _)| links.get(name).is_some_and(|link| link.spec == *spec));
-        broker.links.sources.retain(&links);
+        broker.links.retain(&links);
         for spec in links.iter().map(|link| &link.spec) {
             if !running.contains_key(&spec.name) {
                 let mut task = JoinSet::new();
@@ -113,14 +100,9 @@ async fn supervise(broker: Arc<Broker>, link: String) {
     }
 }
 
-/// Stops copying a topic, or copying it back if a `leader` asks. If the controller does not respond, the caller finds the same reason again.
-async fn stop_topic(
-    broker: &Broker,
-    source: &LinkSource,
-    (topic, leader): (TopicId, Option<(PartitionIndex, LeaderEpoch)>),
-    reason: &str,
-) {
-    let request = StopLinkedTopic { topic, reason: reason.into(), leader };
+/// Stops copying a topic. If the controller does not respond, the caller finds the same reason again.
+async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
+    let request = StopLinkedTopic { topic, reason: reason.into() };
     if broker.controller.submit(request).await == Ok(true)
         && let Some(topic) = broker.image().topics().by_id(topic)
     {

@@ -12,7 +12,7 @@ use engine::group::{CommitPartition, CommitTopic, Generation, GroupId, MemberId,
 use engine::metadata::{Image, LinkedTopic};
 use futures::future::join_all;
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
+use protocol::ids::{Offset, TopicName, TopicPartition};
 use tokio::time::sleep;
 
 use super::change::groups::link_groups;
@@ -167,12 +167,10 @@ fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
 fn commit(group: &str, due: &[(TopicPartition, CommittedOffset)], image: &Image) -> OffsetCommit {
     let topics = due.chunk_by(|one, other| one.0.topic == other.0.topic).filter_map(|offsets| {
         let topic = image.topic(&offsets.first()?.0.topic)?;
-        // After a switch back, an epoch of the source no longer identifies records here.
-        let has_same_epochs = image.links().topic(topic.id)?.epoch_shift == 0;
         let partitions = offsets.iter().map(|(partition, committed)| CommitPartition {
             partition: partition.partition,
             offset: committed.offset,
-            leader_epoch: if has_same_epochs { committed.leader_epoch } else { LeaderEpoch::NONE },
+            leader_epoch: committed.leader_epoch,
             metadata: committed.metadata.as_str().into(),
         });
         Some(CommitTopic {

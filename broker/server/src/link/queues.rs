@@ -1,6 +1,6 @@
 //! Copies the start offsets of share groups, and the settings of share groups and streams groups.
 //!
-//! No API reveals which records above a start offset are finished, so the other cluster delivers those again. An offset is capped at the
+//! No API reveals which records above a start offset are finished, so this cluster delivers those again. An offset is capped at the
 //! end of the copy. A group may therefore repeat records after a move, but it skips none.
 //!
 //! A setting that makes the broker act for a user is not copied to a cluster with an authorizer. It would act for the link's user there,
@@ -38,11 +38,11 @@ const UNDECIDED: Offset = Offset(-1);
 /// The start offsets of one share group.
 pub(super) type Starts = BTreeMap<TopicPartition, Option<Offset>>;
 
-/// One pass over the link's groups, from one cluster to the other.
+/// One pass over the link's groups.
 pub(super) struct QueueCopier<'a> {
-    pub(super) from: &'a Admin,
-    pub(super) to: &'a Admin,
-    /// This cluster, which is one of the two.
+    /// The source.
+    pub(super) there: &'a Admin,
+    /// This cluster.
     pub(super) here: &'a Admin,
     pub(super) source: &'a LinkSource,
     /// The link's partitions, sorted.
@@ -53,14 +53,12 @@ pub(super) struct QueueCopier<'a> {
 /// The purpose of a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pass {
-    /// It changes nothing, and only finds the groups that the other cluster would not accept.
+    /// It changes nothing, and only finds the groups that this cluster would not accept.
     Check,
     /// It keeps the copies current.
     Follow,
-    /// It is the last one. A group that only the receiving cluster has keeps its start offsets.
+    /// It is the last one, in a switch.
     Final,
-    /// It is the last one, and such a group loses them, because they are only copies.
-    Mirror,
 }
 
 /// The reason why a group was not copied.
@@ -68,12 +66,12 @@ pub(super) enum Pass {
 enum Failure {
     #[error(transparent)]
     Client(#[from] Error),
-    #[error("the cluster that takes over has not enabled share groups (share.version)")]
+    #[error("this cluster has not enabled share groups (share.version)")]
     Disabled,
-    #[error("the cluster that takes over does not have the setting {0}; delete it first")]
+    #[error("this cluster does not have the setting {0}; delete it at the source first")]
     UnknownKey(String),
     #[error(
-        "a link does not copy {0}, because dead letters would get its permissions; set that in the cluster that takes over, as the user whose permissions they should have, or delete it"
+        "a link does not copy {0}, because dead letters would get its permissions; set that here, as the user whose permissions they should have, or delete it at the source"
     )]
     Delegating(String),
 }
@@ -100,7 +98,7 @@ impl CopiedSettings {
 pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     let mut images = broker.controller.subscribe();
     let is_due = |image: &Arc<Image>| {
-        image.links().state(&source.spec.name).follows_source()
+        image.links().state(&source.spec.name).is_copy()
             && image.brokers().active().next().is_some_and(|it| it.id == broker.node_id)
     };
     loop {
@@ -125,9 +123,9 @@ async fn round(broker: &Broker, source: &LinkSource) -> Vec<String> {
     let running = linked_topics(&source.spec.name, &image).filter(|it| it.1.stopped.is_none());
     let mut partitions: Vec<_> = running.flat_map(|it| partitions_of(it.0)).collect();
     partitions.sort();
-    let (from, here) = (&Admin::new(source.cluster.clone()), &own_client(broker));
-    let copier =
-        QueueCopier { from, to: here, here, source, partitions: &partitions, pass: Pass::Follow };
+    let there = &Admin::new(source.cluster.clone());
+    let here = &own_client(broker);
+    let copier = QueueCopier { there, here, source, partitions: &partitions, pass: Pass::Follow };
     match copier.copy().await {
         Ok(failures) => failures.iter().map(|why| format!("cannot copy group {why}")).collect(),
         Err(error) => vec![format!("cannot copy share groups and streams groups: {error}")],
@@ -137,13 +135,13 @@ async fn round(broker: &Broker, source: &LinkSource) -> Vec<String> {
 impl QueueCopier<'_> {
     /// Makes the pass. Returns the groups that have failed, each with the reason.
     pub(super) async fn copy(&self) -> Result<Vec<String>, Error> {
-        let theirs = listed_groups(self.from, self.source).await?;
+        let theirs = listed_groups(self.there, self.source).await?;
         let mut names = self.configured().await?;
         let is_copied = |group: &ListedGroup| group.is_share() || group.is_streams();
         if self.pass == Pass::Follow && names.is_empty() && !theirs.values().any(is_copied) {
             return Ok(Vec::new());
         }
-        let ours = listed_groups(self.to, self.source).await?;
+        let ours = listed_groups(self.here, self.source).await?;
         // Settings may precede their group, and decide where it starts.
         names.retain(|name| !theirs.contains_key(name) && !ours.contains_key(name));
         // No broker lists a group whose coordinator is down, so those that were copied before are asked for too.
@@ -166,8 +164,8 @@ impl QueueCopier<'_> {
 
     /// Returns the link's groups that have settings, as far as the cluster tells.
     async fn configured(&self) -> Result<BTreeSet<String>, Error> {
-        let list = || self.from.config_resources(ConfigResourceKind::Group);
-        match self.from.cluster().retrying(list).await {
+        let list = || self.there.config_resources(ConfigResourceKind::Group);
+        match self.there.cluster().retrying(list).await {
             Err(Error::Unsupported { .. }) => Ok(BTreeSet::new()),
             Err(error) if error.kind() == Kind::Denied => Ok(BTreeSet::new()),
             names => Ok(names?.into_iter().filter(|it| self.source.groups.has(it)).collect()),
@@ -185,17 +183,17 @@ impl QueueCopier<'_> {
             return self.copy_settings(group).await?.check_complete();
         }
         let held = match copy.filter(|it| it.is_share()) {
-            Some(_) => starts(self.to, group, self.partitions).await?,
+            Some(_) => starts(self.here, group, self.partitions).await?,
             None => Starts::new(),
         };
         if original.is_none() && held.is_empty() {
             return Ok(());
         }
-        let wanted = starts(self.from, group, self.partitions).await?;
+        let wanted = starts(self.there, group, self.partitions).await?;
         let mut settings = CopiedSettings::default();
         // The link does not concern a group that only reads other topics.
         if !wanted.is_empty() {
-            if self.to.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
+            if self.here.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
                 return Err(Failure::Disabled);
             }
             settings = self.copy_settings(group).await?;
@@ -203,12 +201,12 @@ impl QueueCopier<'_> {
                 self.copy_starts(group, &wanted, &held, &settings.entries).await?;
             }
         }
-        if self.pass == Pass::Mirror || (self.pass != Pass::Check && original.is_some()) {
+        if self.pass != Pass::Check && original.is_some() {
             let topics = |of: &Starts| of.keys().map(|it| it.topic.clone()).collect();
             let (held, wanted): (BTreeSet<_>, _) = (topics(&held), topics(&wanted));
             let stale: Vec<_> = held.difference(&wanted).map(|it| it.as_str()).collect();
             if !stale.is_empty() {
-                let deleted = self.to.delete_share_offsets(group, &stale).await?;
+                let deleted = self.here.delete_share_offsets(group, &stale).await?;
                 deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
             }
         }
@@ -231,7 +229,7 @@ impl QueueCopier<'_> {
         });
         let idle = wanted.iter().filter(|(_, start)| is_latest && start.is_none());
         let idle = Vec::from_iter(idle.map(|(of, _)| of.clone()));
-        let latest = ends(self.from, &idle, Isolation::ReadUncommitted).await?;
+        let latest = ends(self.there, &idle, Isolation::ReadUncommitted).await?;
         let changes = wanted.iter().filter_map(|(of, start)| {
             let (end, old) = (copied.get(of).copied().unwrap_or(Offset::ZERO), held.get(of));
             let chosen = latest.get(of).and_then(|latest| {
@@ -244,14 +242,14 @@ impl QueueCopier<'_> {
         if changes.is_empty() {
             return Ok(());
         }
-        self.to.alter_share_offsets(group, &changes).await?.into_iter().try_for_each(|it| it.1)
+        self.here.alter_share_offsets(group, &changes).await?.into_iter().try_for_each(|it| it.1)
     }
 
-    /// Copies the settings of a group, and returns them. A key that only the receiving cluster has stays as it is.
+    /// Copies the settings of a group, and returns them. A key that only this cluster has stays as it is.
     async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, Failure> {
         let resource = Resource::Group(group.to_owned());
-        let wanted = settings(self.from, &resource).await?;
-        let (held, mut changes) = (settings(self.to, &resource).await?, Vec::new());
+        let wanted = settings(self.there, &resource).await?;
+        let (held, mut changes) = (settings(self.here, &resource).await?, Vec::new());
         let own = |it: &ConfigEntry| it.value.clone().filter(|_| it.source == ConfigSource::Group);
         for entry in &wanted {
             match (own(entry), held.iter().find(|it| it.name == entry.name).map(own)) {
@@ -264,12 +262,12 @@ impl QueueCopier<'_> {
             }
         }
         let mut withheld = Vec::new();
-        if changes.iter().any(|it| delegation(it).is_some()) && has_authorizer(self.to).await {
+        if changes.iter().any(|it| delegation(it).is_some()) && has_authorizer(self.here).await {
             withheld.extend(changes.iter().filter_map(delegation));
             changes.retain(|it| delegation(it).is_none());
         }
         if !changes.is_empty() {
-            self.to.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
+            self.here.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
         }
         Ok(CopiedSettings { entries: wanted, withheld })
     }

@@ -119,7 +119,6 @@ fn route(
         hosted: Arc::clone(hosted),
         source_id: linked.source_id,
         source_epoch: partition.leader_epoch,
-        epoch_shift: linked.epoch_shift,
     };
     Ok((leader, assigned))
 }

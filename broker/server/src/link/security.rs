@@ -1,6 +1,6 @@
 //! Copies ACLs and quotas. The metadata records which of them a link has copied, so those that were created here are left alone.
 //!
-//! Only the ACLs for the link's topics, groups and transactional ids are copied. Copying ends when the switch begins: from then on this
+//! Only the ACLs for the link's topics, groups and transactional ids are copied. Copying ends with the switch: from then on this
 //! cluster is the one that operators manage, and the source may have entries that only keep its former clients out.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,12 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::Error;
 use client::admin::{Acl, AclFilter, Admin, ListedGroup};
 use client::cluster::ClusterView;
-use client::sasl::Login;
 use engine::controller::{ApiError, CopyItems, ItemChange};
 use engine::link::list;
 use engine::metadata::{
-    AclEntry, EntityName, Image, LinkedItem, Quota, QuotaClient, QuotaEntity, QuotaKey,
-    ResourcePattern,
+    AclEntry, EntityName, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern,
 };
 use protocol::ErrorCode;
 use protocol::acl::{Operation, Permission, ResourceType};
@@ -24,7 +22,6 @@ use super::change::fence;
 use super::change::groups::transactions;
 use super::change::scope::own_client;
 use super::sources::{LinkSource, Selection};
-use super::switching::SHARED_QUOTA;
 use super::topics::is_selected;
 use crate::Broker;
 
@@ -139,7 +136,6 @@ pub(super) async fn read(
             Ok(entities) => {
                 entities.iter().for_each(|(parts, values)| found.add_quotas(parts, values));
                 found.has_quotas = true;
-                found.check_own_quotas(source);
             }
             Err(Error::Unsupported { .. }) => found.problems.push(NO_QUOTA_API.into()),
             Err(error) => found.problems.push(format!("quotas are not copied: {error}")),
@@ -170,7 +166,7 @@ async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Name
     let ours = names(here.list_groups().await?);
     let (mut inside, mut outside): (BTreeSet<_>, BTreeSet<_>) =
         theirs.union(&ours).cloned().partition(|name| source.groups.has(name));
-    // A group that reads this cluster's own topics is not the link's, even if its name is selected. It also prevents a join.
+    // A group that reads this cluster's own topics is not the link's, even if its name is selected.
     if image.links().state(&source.spec.name) == LinkState::Copying {
         for group in ours.difference(&theirs).filter(|name| source.groups.has(name)) {
             let offsets = here.committed_offsets(group).await?;
@@ -183,7 +179,7 @@ async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Name
     Ok(Names { selection: &source.groups, inside, outside })
 }
 
-/// Returns the transactional ids. Until the link moves, those that this cluster knows are its own.
+/// Returns the transactional ids. Until the switch, those that this cluster knows are its own.
 async fn transactional_ids(broker: &Broker, source: &LinkSource) -> Result<Names<'static>, Error> {
     let ids = async |admin: Admin| {
         Ok::<_, Error>(BTreeSet::from_iter(
@@ -207,13 +203,12 @@ fn acl_parts(acl: Acl) -> (ResourcePattern, AclEntry) {
 }
 
 impl SourceSecurity {
-    /// Returns the entries of this cluster that grant access to these topics, or to what the link `forwards`, unlike the source.
+    /// Returns the entries of this cluster that grant access to these topics, unlike the source.
     pub(super) fn local_grants<'a>(
         &self,
         broker: &Broker,
         source: &LinkSource,
         topics: &(impl Iterator<Item = &'a str> + Clone),
-        forwards: bool,
     ) -> Vec<LinkedItem> {
         if self.authorizer != SourceAuthorizer::Copied
             || broker.config().links.link_allow_wider_access
@@ -225,7 +220,7 @@ impl SourceSecurity {
             .acls()
             .iter()
             .flat_map(|(pattern, held)| held.iter().map(move |it| (pattern, it)));
-        let grants = all.filter(|acl| grants_access(*acl, source, topics.clone(), forwards));
+        let grants = all.filter(|acl| grants_access(*acl, topics.clone()));
         let grants =
             grants.map(|(pattern, entry)| LinkedItem::Acl((pattern.clone(), entry.clone())));
         let is_copied = |item: &LinkedItem| {
@@ -297,7 +292,7 @@ impl SourceSecurity {
         let ids = Box::pin(transactional_ids(broker, source)).await?;
         let (image, link) = (broker.image(), source.spec.name.as_str());
         let (topics, is_final) =
-            (topic_names(source, view, &image), !image.links().state(link).follows_source());
+            (topic_names(source, view, &image), !image.links().state(link).is_copy());
         for (pattern, entry) in acls.into_iter().map(acl_parts) {
             let original = LinkedItem::Acl((pattern.clone(), entry.clone()));
             let mut patterns = match pattern.resource {
@@ -319,33 +314,6 @@ impl SourceSecurity {
             self.items.extend(items.map(|item| (item, None)));
         }
         Ok(())
-    }
-
-    /// Reports a default quota, meant for one user, that applies to the link's user. Only a login with a password reveals that user.
-    fn check_own_quotas(&mut self, source: &LinkSource) {
-        let options = source.cluster.options();
-        let name = match &options.connection.login {
-            Some(Login::Plain(user) | Login::Scram(_, user)) if !user.is_token => {
-                user.name.as_str()
-            }
-            _ => return,
-        };
-        let (own, default) = (EntityName::Name(name.into()), EntityName::Default);
-        for key in [QuotaKey::Produced, QuotaKey::RequestTime] {
-            let has = |user: &EntityName, client_id: Option<&EntityName>| {
-                let client =
-                    QuotaClient { user: Some(user.clone()), client_id: client_id.cloned() };
-                self.items.contains_key(&LinkedItem::Quota((QuotaEntity::Client(client), key)))
-            };
-            let is_overridden =
-                has(&own, None) || has(&own, Some(&default)) || has(&default, Some(&default));
-            if has(&default, None) && !is_overridden {
-                let key = key.name();
-                self.problems.push(format!(
-                    "the source's default {key} applies to user {name:?}. {SHARED_QUOTA}"
-                ));
-            }
-        }
     }
 
     fn add_quotas(&mut self, parts: &[(String, Option<String>)], values: &[(String, f64)]) {

@@ -48,25 +48,23 @@ async fn round(
     let state = || broker.image().links().state(link);
     let before = broker.image();
     let survey = Survey::take(broker, source).await?;
-    // A switch may have begun, or even begun and failed, while the source was read.
+    // The link may have switched while the source was read.
     let is_current = before.links().topics_of(link).eq(broker.image().links().topics_of(link));
-    if !state().follows_source() || !is_current {
+    if !state().is_copy() || !is_current {
         (*topics, *security) = Default::default();
     } else if survey.security.authorizer.why_unenforced(&broker.config()).is_some() {
         for (id, _) in running_copies(broker, source) {
-            stop_topic(broker, source, (id, None), NOT_ENFORCED).await;
+            stop_topic(broker, source, id, NOT_ENFORCED).await;
         }
     } else {
         // ACLs come first, so that a new topic is protected from the start.
         problems = Box::pin(security.copy(broker, source, &survey.security)).await?;
         problems.extend(Box::pin(topics.copy(broker, source, &survey)).await?);
     }
-    let mut obstacles = survey.obstacles(broker, source, state().is_forwarded());
+    let mut obstacles = survey.obstacles(broker, source);
     if state() == LinkState::Switched {
-        // The leaders watch the source only while they copy back.
-        let stopped =
-            Box::pin(compare::logs::of_stopped_topics(broker, source, &survey.view)).await;
-        obstacles.extend(stopped.map_err(|error| format!("cannot compare the logs: {error}"))?);
+        let late = Box::pin(compare::logs::late_records(broker, source, &survey.view)).await;
+        obstacles.extend(late.map_err(|error| format!("cannot compare the logs: {error}"))?);
     }
     problems.extend(obstacles.iter().filter_map(|obstacle| obstacle.as_problem(state())));
     Ok(problems)

@@ -13,8 +13,8 @@ use engine::controller::{ApiError, find_link};
 use engine::metadata::Links;
 use parking_lot::Mutex;
 use platform::Platform;
-use protocol::ids::{Offset, TimestampMs};
-use protocol::link::{LinkSpec, LinkState};
+use protocol::ids::{Offset, ProducerId, TimestampMs};
+use protocol::link::LinkSpec;
 use protocol::{ErrorCode, StrBytes};
 use regex::Regex;
 use tokio::sync::Notify;
@@ -35,9 +35,6 @@ const PATTERNS_MAX: usize = 100;
 
 /// The maximum number of events of a link that are kept, and of the problems that one task reports.
 const NOTICES_MAX: usize = 100;
-
-/// The minimum time between two reports of an event that clients can cause at will.
-const REPEAT_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
@@ -64,16 +61,12 @@ pub(crate) struct LinkSource {
     pub(crate) progress: Mutex<BTreeMap<Key, CopyProgress>>,
     /// The offsets of the groups that this broker coordinates, by group.
     pub(crate) offsets: tokio::sync::Mutex<BTreeMap<String, CopiedOffsets>>,
-    /// The last known end at the source of each partition that this broker copies back.
-    pub(crate) copied_back: Mutex<BTreeMap<Key, Offset>>,
     pub(crate) metrics: LinkMetrics,
     /// Starts the next round of copying settings at once.
     pub(crate) wants_settings: Notify,
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
     events: Mutex<VecDeque<String>>,
-    /// The time of the last report of each kind of recurring event.
-    reported_at: Mutex<BTreeMap<&'static str, Instant>>,
 }
 
 /// The progress of copying one partition.
@@ -83,6 +76,8 @@ pub(crate) struct CopyProgress {
     pub(crate) source_high_watermark: Option<Offset>,
     /// The last time at which the copy was empty, or had all records of the source.
     pub(crate) complete_at: Option<TimestampMs>,
+    /// The producer of the last batch that was copied, and the time of that copy.
+    pub(crate) last_write: Option<(ProducerId, Instant)>,
     /// The reason why the latest attempt failed.
     pub(crate) problem: Option<String>,
 }
@@ -107,7 +102,7 @@ impl Broker {
     /// Returns the source of a link.
     pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, ApiError> {
         // The image is read under the lock, so that a slow caller cannot bring back an older definition.
-        let mut open = self.links.sources.open.lock();
+        let mut open = self.links.open.lock();
         let image = self.image();
         let link = find_link(name, &image)?;
         // The broker that copies the ACLs may have an authorizer although this one has none.
@@ -121,31 +116,10 @@ impl Broker {
         if let Some(source) = open.get(name).filter(|source| source.spec == link.spec) {
             return Ok(Arc::clone(source));
         }
-        let source = Arc::new(self.links.sources.prepare(
-            link.spec.clone(),
-            &self.config(),
-            &self.platform,
-        )?);
+        let source =
+            Arc::new(self.links.prepare(link.spec.clone(), &self.config(), &self.platform)?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
-    }
-
-    /// Rejects a new topic that belongs at the source of a joined link. Both clusters could otherwise get a part of its records.
-    pub(crate) fn check_new_topic(&self, name: &str) -> Result<(), ApiError> {
-        let image = self.image();
-        let is_internal = name.starts_with("__");
-        let joined =
-            self.links.switching.coordination(&image).filter(|it| it.state != LinkState::Switched);
-        match joined.filter(|_| !is_internal && image.topic(name).is_none()) {
-            Some(it) if self.link_source(&it.link)?.topics.has(name) => {
-                let message = format!(
-                    "link {:?} is {}, and selects topic {name}; create it at the source, or exclude it from the link",
-                    it.link, it.state
-                );
-                Err(ApiError::new(ErrorCode::PolicyViolation, message))
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Checks that metadata has come from the cluster for which the link was created. Its addresses may lead to another one by now.
@@ -188,12 +162,10 @@ impl LinkSources {
             throttle: Throttle::default(),
             progress: Mutex::default(),
             offsets: tokio::sync::Mutex::default(),
-            copied_back: Mutex::default(),
             metrics: LinkMetrics::default(),
             wants_settings: Notify::new(),
             problems: Mutex::default(),
             events: Mutex::default(),
-            reported_at: Mutex::default(),
             spec,
         })
     }
@@ -266,15 +238,6 @@ impl LinkSource {
             events.pop_front();
         }
         events.push_back(event);
-    }
-
-    /// Reports an event, unless one of its kind was reported recently.
-    pub(crate) fn report_recurring(&self, kind: &'static str, event: impl FnOnce() -> String) {
-        let mut reported_at = self.reported_at.lock();
-        if reported_at.get(kind).is_none_or(|at| at.elapsed() >= REPEAT_INTERVAL) {
-            reported_at.insert(kind, Instant::now());
-            self.report(event());
-        }
     }
 
     /// Returns the most recent events, the oldest first.

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use client::cluster::{ClusterView, TopicSelection};
 use engine::controller::{SourceTopic, linked_topics};
 use engine::link::{Check, Obstacle};
-use engine::metadata::{Image, LinkedItem};
-use protocol::link::LinkState;
+use engine::metadata::Image;
 
 use super::security::{self, SourceSecurity};
 use super::sources::LinkSource;
@@ -47,18 +46,13 @@ impl Survey {
         Ok(Self { view, topics, unreadable, security })
     }
 
-    /// Returns the differences between the source and this cluster. `forwards` is true if the link is about to forward clients.
-    pub(super) fn obstacles(
-        &self,
-        broker: &Broker,
-        source: &LinkSource,
-        forwards: bool,
-    ) -> Vec<Obstacle> {
+    /// Returns the differences between the source and this cluster.
+    pub(super) fn obstacles(&self, broker: &Broker, source: &LinkSource) -> Vec<Obstacle> {
         let (image, link) = (broker.image(), source.spec.name.as_str());
         let unenforced = self.security.authorizer.why_unenforced(&broker.config());
         let unenforced = unenforced.map(|why| Obstacle::new(Check::Access, why, WIDER_ACCESS));
         let names = self.topics.iter().map(|topic| topic.name.as_str());
-        let grants = self.security.local_grants(broker, source, &names, forwards);
+        let grants = self.security.local_grants(broker, source, &names);
         let grants = Obstacle::of(
             Check::Access,
             "this cluster allows what the source does not",
@@ -83,7 +77,7 @@ impl Survey {
             match ours.remove(name) {
                 None if image.topic(name).is_some() => taken.push(name.to_string()),
                 None => missing.push(name.to_string()),
-                Some((_, linked)) if linked.is_stopped_copy() => {}
+                Some((_, linked)) if linked.stopped.is_some() => {}
                 Some((_, linked)) if linked.is_recreated_as(*source_id) => {
                     changed.push(format!("{name} (recreated)"));
                 }
@@ -93,11 +87,10 @@ impl Survey {
                 Some(_) => {}
             }
         }
-        // After the switch, this cluster loses nothing if the source deletes a topic. It only cannot switch back.
-        let vanished =
-            if image.links().state(link).is_copy() { Check::Topics } else { Check::CopyBack };
+        // After the switch, this cluster loses nothing if the source deletes a topic.
         ours.retain(|name, (_, linked)| {
-            linked.stopped.is_none() && !self.view.topics.contains_key(*name)
+            let is_copied = linked.state.is_copy() && linked.stopped.is_none();
+            is_copied && !self.view.topics.contains_key(*name)
         });
         [
             Obstacle::of(Check::Topics, "topics of the source have no copy", missing, NOT_COPIED),
@@ -109,7 +102,7 @@ impl Survey {
             ),
             Obstacle::of(Check::Topics, "topics have changed at the source", changed, CHANGED),
             Obstacle::of(
-                vanished,
+                Check::Topics,
                 "the source does not list topics",
                 ours.keys().map(ToString::to_string),
                 "",
@@ -120,18 +113,12 @@ impl Survey {
     fn of_settings(&self, link: &str, image: &Image) -> [Option<Obstacle>; 2] {
         let is_running = |topic: &&SourceTopic| {
             let linked = image.topic(&topic.name).and_then(|here| image.links().topic(here.id));
-            linked.is_some_and(|linked| *linked.link == *link && !linked.is_stopped_copy())
+            linked.is_some_and(|linked| *linked.link == *link && linked.stopped.is_none())
         };
         let running = self.topics.iter().filter(is_running);
         let settings = running.flat_map(|topic| topics::differing_keys(topic, image));
-        let is_switched = !image.links().state(link).is_copy();
-        let remedy = match is_switched {
-            true => "Make the same change in both clusters.",
-            false => "Wait until the link has copied them.",
-        };
+        let remedy = "Wait until the link has copied them.";
         let items = self.security.differing_items(link, image);
-        // Quotas that were changed after the switch do not prevent a switch back.
-        let items = items.filter(|item| !is_switched || matches!(item, LinkedItem::Acl(_)));
         [
             Obstacle::of(Check::Settings, "settings differ", settings, remedy),
             Obstacle::of(
@@ -149,18 +136,6 @@ pub(super) fn stopped(link: &str, image: &Image) -> Option<Obstacle> {
     let topics = linked_topics(link, image).filter_map(|(topic, linked)| {
         Some(format!("{} ({})", topic.name, linked.stopped.as_ref()?))
     });
-    match image.links().state(link) {
-        LinkState::Switched | LinkState::SwitchingBack => Obstacle::of(
-            Check::CopyBack,
-            "copying back has stopped",
-            topics,
-            "The link cannot switch back.",
-        ),
-        _ => Obstacle::of(
-            Check::Topics,
-            "copies have stopped",
-            topics,
-            "Remove the cause, or delete these copies.",
-        ),
-    }
+    let remedy = "Remove the cause, or delete these copies.";
+    Obstacle::of(Check::Topics, "copies have stopped", topics, remedy)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
 use client::cluster::{ClusterView, Topic};
-use config::{Target, alter, selects_old_format};
+use config::{Target, alter};
 use engine::controller::{ApiError, CopyTopics, NOT_SELECTED, SourceTopic, is_local_key};
 use engine::metadata::Image;
 use protocol::ErrorCode;
@@ -60,7 +60,7 @@ impl TopicCopier {
         let is_safe = |topic: &&SourceTopic| {
             let name = std::iter::once(topic.name.as_str());
             before.topic(&topic.name).is_some()
-                || survey.security.local_grants(broker, source, &name, false).is_empty()
+                || survey.security.local_grants(broker, source, &name).is_empty()
         };
         let selected: Vec<SourceTopic> = survey.topics.iter().filter(is_safe).cloned().collect();
         for topics in selected.chunks(TOPICS_PER_REQUEST) {
@@ -105,7 +105,7 @@ impl TopicCopier {
         let missing = std::mem::take(&mut self.missing);
         for (id, name) in running_copies(broker, source) {
             if !source.topics.has(&name) {
-                stop_topic(broker, source, (id, None), NOT_SELECTED).await;
+                stop_topic(broker, source, id, NOT_SELECTED).await;
             } else if !view.topics.contains_key(&name) {
                 // A topic that the link's user may not describe is missing from the list too, but gets another error here.
                 let found = source.cluster.require(std::slice::from_ref(&name)).await;
@@ -115,13 +115,7 @@ impl TopicCopier {
                     let rounds = missing.get(&id).map_or(1, |rounds| rounds + 1);
                     self.missing.insert(id, rounds);
                     if rounds >= MISSING_ROUNDS {
-                        stop_topic(
-                            broker,
-                            source,
-                            (id, None),
-                            "the topic was deleted at the source",
-                        )
-                        .await;
+                        stop_topic(broker, source, id, "the topic was deleted at the source").await;
                     }
                 }
             }
@@ -193,9 +187,7 @@ pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> 
 
 fn source_topic(topic: &Topic, entries: Vec<ConfigEntry>, fresh_id: TopicId) -> SourceTopic {
     let copied = entries.into_iter().filter(|entry| {
-        let is_old =
-            entry.value.as_ref().is_some_and(|value| selects_old_format(&entry.name, value));
-        entry.source == ConfigSource::Topic || PINNED.contains(&entry.name.as_str()) || is_old
+        entry.source == ConfigSource::Topic || PINNED.contains(&entry.name.as_str())
     });
     let mut configs: Configs =
         copied.filter_map(|entry| Some((entry.name.into(), entry.value?.into()))).collect();

@@ -249,7 +249,6 @@ async fn prepare_topic(
         && broker.config().queues.dead_letter_auto_create_topics_enable
     {
         grantors.may_create(name)?;
-        broker.check_new_topic(name).map_err(|refusal| refusal.message)?;
         let mut topic = broker.plain_topic(name);
         let configs = [
             ("errors.deadletterqueue.group.enable", "true"),

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::ApiError;
-use engine::metadata::Image;
 use engine::partition::{AllReplicas, Awaited, ProduceError};
 use protocol::ErrorCode;
 use protocol::batch::validate::{Rules, produced};
@@ -28,24 +27,12 @@ const PRODUCE_VERSION: i16 = 9;
 
 /// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the request's cursor.
 pub(crate) async fn serve(broker: &Broker, request: AppendSchemaLog) -> Result<bool, ApiError> {
-    // The pass precedes the look at the metadata, so that a switch cannot overlook this append.
-    let _pass = broker.links.switching.gate.read().await;
-    let image = broker.image();
-    if is_held(&image) {
-        return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, "its link is being switched"));
-    }
-    if !image.is_registry_topic(TopicName::SCHEMAS) {
+    if !broker.image().is_registry_topic(TopicName::SCHEMAS) {
         let message = "its leader does not know yet that the brokers have taken it over";
         return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, message));
     }
     let batch = validated(broker, request.batch)?;
     append(broker, request.after, batch).await.map_err(leader::refusal)
-}
-
-/// Returns whether a link is being switched, and compares the end of the log with its source's.
-fn is_held(image: &Image) -> bool {
-    let linked = image.topic(TopicName::SCHEMAS).and_then(|topic| image.links().topic(topic.id));
-    linked.is_some_and(|linked| linked.state.is_held())
 }
 
 /// Checks a batch like a producer's, since any client may send one in a cluster without an authorizer.

@@ -54,10 +54,9 @@ fn check_not_in_trash(image: &Image) -> Result<(), SchemaLogError> {
 /// A topic of that name would keep a link from copying the schemas that the copied records need.
 async fn check_no_link_brings_it(broker: &Broker) -> Result<(), SchemaLogError> {
     let name = TopicName::new(TopicName::SCHEMAS).expect("the name is valid");
-    broker.check_new_topic(&name).map_err(read_only)?;
     let image = broker.image();
     for link in image.links().iter().map(|link| link.spec.name.as_str()) {
-        if !image.links().state(link).follows_source() {
+        if !image.links().state(link).is_copy() {
             continue;
         }
         let source = broker.link_source(link).map_err(read_only)?;

@@ -122,15 +122,3 @@ choices! {
         Deleted = "deleted",
     }
 }
-
-choices! {
-    /// The work of a link.
-    LinkTask "task" {
-        /// Copying records from the source.
-        Copy = "copy",
-        /// Forwarding requests to the source.
-        Forward = "forward",
-        /// Copying records back to the source.
-        CopyBack = "copy_back",
-    }
-}

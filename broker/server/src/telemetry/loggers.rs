@@ -46,7 +46,6 @@ pub const LOGGERS: &[&str] = &[
     "broker::restore",
     "broker::server",
     "broker::share",
-    "broker::switch",
     "broker::telemetry",
     "broker::txn",
     "broker::znode",

@@ -3,7 +3,7 @@
 //! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
 //! Aliases are the names that dashboards made for Kafka use.
 
-use super::choices::{CloseReason, Holding, LinkTask, RefuseReason};
+use super::choices::{CloseReason, Holding, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
@@ -75,13 +75,8 @@ counted! {
 
     /// Bytes of record batches that were copied from the source.
     copied_bytes: Counter = "sapwood_link_copied_bytes_total";
-    /// Bytes of record batches that were copied back to the source after a switch.
-    copied_back_bytes: Counter = "sapwood_link_copied_back_bytes_total";
-    /// Requests that were forwarded to the source, by API. A produce request counts once for each leader at the source.
-    forwarded_requests: ByApi<Counter> = "sapwood_link_forwarded_requests_total";
-    /// Failed attempts to copy a partition (`copy`), to get a response to a forwarded request (`forward`), or to copy a partition back
-    /// (`copy_back`). A few are normal when a leader changes.
-    errors: ByChoice<LinkTask, Counter> = "sapwood_link_errors_total";
+    /// Failed attempts to copy a partition. A few are normal when a leader changes.
+    errors: Counter = "sapwood_link_errors_total";
     /// Records that were removed from the copy because the source had lost them.
     truncated_records: Counter = "sapwood_link_truncated_records_total";
 }
@@ -389,8 +384,6 @@ observed! {
     /// The number of offsets by which the copy of a partition was behind the source at the source's latest response. The leader reports
     /// it until the switch. It does not grow while the source is unreachable.
     LINK_LAG: Gauge ["link", "topic", "partition"] = "sapwood_link_lag_records";
-    /// The number of offsets of a switched partition that have not been copied back to the source yet. The leader reports it.
-    LINK_COPY_BACK_LAG: Gauge ["link", "topic", "partition"] = "sapwood_link_copy_back_lag_records";
 
     /// Open connections by the name and version of the client software (KIP-511). Clients that do not send these are not included.
     CLIENT_CONNECTIONS: Gauge ["listener", "software", "version"] = "sapwood_client_connections", jmx_as("kafka_server_socket_server_metrics_connections_software", &["listener", "clientSoftwareName", "clientSoftwareVersion"]);

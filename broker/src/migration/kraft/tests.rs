@@ -5,7 +5,7 @@ use std::path::Path;
 use bytes::Bytes;
 use engine::metadata::{
     AclRecord, ConfigRecord, ConfigResource, DelegationToken, DelegationTokenRecord, EntityName,
-    Image, LINK_VERSION, METADATA_VERSION, Quota, QuotaEntity, QuotaKey, QuotaRecord, Record,
+    Image, METADATA_VERSION, Quota, QuotaEntity, QuotaKey, QuotaRecord, Record,
 };
 use protocol::batch::batches;
 use protocol::fields::text;
@@ -108,7 +108,6 @@ fn the_directory_of_a_real_kafka_is_read() {
     assert!(image.users().get("bob").is_none());
     assert_eq!((image.acls().iter().count(), image.quotas().iter().count()), (1, 2));
     assert_eq!(image.producer_ids().next, ProducerId(1000));
-    assert_eq!(image.features().level(LINK_VERSION), 0);
 }
 
 /// Returns the name and content of each file that this release of Kafka has written. `testdata/README.md` lists the operations.

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use cli::output::{counted, shortened};
 use client::error::Kind;
 use config::{Class, Layers, Severity, Target, TopicConfig, alter, describe};
-use protocol::ApiKey;
 
 use super::method::Method;
 use super::source::Source;
@@ -63,10 +62,9 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
         Method::Adopt => adoption(source),
         Method::Link => [
             link(source),
-            switch_back(source),
             inherited_settings(source),
             coordinator_settings(source),
-            groups(source),
+            share_groups(source),
         ]
         .concat(),
     };
@@ -137,30 +135,13 @@ fn link(source: &Source) -> Vec<Finding> {
     }
     let compacted = source.topics_with("cleanup.policy", |value| value.contains("compact"));
     if !compacted.is_empty() {
-        let detail =
-            "the copies are not compacted until the link is finished, so they keep growing";
+        let detail = "the copies are not compacted until the switch, so they keep growing";
         findings.push(Finding::new(Impact::Note, topics(&compacted), detail));
     }
-    if !source.supports(ApiKey::DescribeTransactions, 0) {
-        let detail = "Kafka before 3.0 does not reveal the state of transactional ids";
-        let finding = Finding::new(Impact::Action, "transactional producers", detail);
-        findings.push(finding.advise("If there are any, restart them after the switch"));
-    }
-    findings
-}
-
-/// Returns the reasons why the link could not switch back.
-fn switch_back(source: &Source) -> Vec<Finding> {
-    let mut findings = Vec::new();
     if let Some(ids) = source.transactional_ids.filter(|ids| *ids > 0) {
-        let detail = "the link cannot switch back once a transaction has written to one of its topics on Sapwood";
-        findings.push(Finding::new(Impact::Note, counted(ids, "transactional id"), detail));
-    }
-    let stamped = source.topics_with("message.timestamp.type", |value| value == "LogAppendTime");
-    if !stamped.is_empty() {
-        let detail =
-            "with LogAppendTime, the link cannot switch back: Kafka would set new timestamps";
-        findings.push(Finding::new(Impact::Note, topics(&stamped), detail));
+        let detail = "their producers get new producer ids, and cannot resume a transaction";
+        let finding = Finding::new(Impact::Action, counted(ids, "transactional id"), detail);
+        findings.push(finding.advise("Let all transactions end before you stop their producers"));
     }
     findings
 }
@@ -229,17 +210,18 @@ fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
 fn old_formats(source: &Source, method: Method) -> Option<Finding> {
     let key = "message.format.version";
     let old = source.topics_with(key, |value| config::selects_old_format(key, value));
-    let (detail, advice) = match method {
-        Method::Adopt => (
-            "adoption requires records of format 2",
-            "Raise message.format.version and wait until the old records have expired, or use a link",
-        ),
-        Method::Link => (
-            "the source still writes format 0 or 1, which has no headers or idempotence",
-            "Raise message.format.version before you join or switch; the link converts the older records",
-        ),
-    };
-    (!old.is_empty()).then(|| Finding::new(Impact::Action, topics(&old), detail).advise(advice))
+    if old.is_empty() {
+        return None;
+    }
+    Some(match method {
+        Method::Adopt => {
+            Finding::new(Impact::Action, topics(&old), "adoption requires records of format 2")
+                .advise("Raise message.format.version and wait until the old records have expired, or use a link")
+        }
+        Method::Link => {
+            Finding::new(Impact::Note, topics(&old), "the link converts records of format 0 or 1")
+        }
+    })
 }
 
 fn broker_settings(source: &Source) -> Vec<Finding> {
@@ -304,31 +286,16 @@ fn tiering(subject: String, method: Method) -> Finding {
     }
 }
 
-/// Returns the groups whose members a link cannot move.
-fn groups(source: &Source) -> Vec<Finding> {
-    let kinds = [
-        (
-            "share",
-            "Leave their applications with Kafka, stop them for the switch, and start them with the new address. They may get some records again",
-        ),
-        ("streams", "Stop their applications for the switch, and start them with the new address"),
-    ];
-    let findings = kinds.into_iter().filter_map(|(kind, advice)| {
-        let names = source.groups.iter().flatten().filter(|listed| {
-            listed.group_type.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(kind))
-        });
-        let names: Vec<String> = names.map(|listed| listed.group.clone()).collect();
-        (!names.is_empty()).then(|| {
-            let subject = named(&format!("{kind} group"), &names);
-            Finding::new(
-                Impact::Action,
-                subject,
-                "a link copies their progress, but cannot move their members",
-            )
-            .advise(advice)
-        })
-    });
-    findings.collect()
+/// Returns the share groups, of whose progress a link can copy only the start offsets.
+fn share_groups(source: &Source) -> Vec<Finding> {
+    let shared = source.groups.iter().flatten().filter(|listed| listed.is_share());
+    let names = Vec::from_iter(shared.map(|listed| listed.group.clone()));
+    if names.is_empty() {
+        return Vec::new();
+    }
+    let detail = "after the switch, they get all records from their first unfinished one again";
+    let finding = Finding::new(Impact::Action, named("share group", &names), detail);
+    vec![finding.advise("Let them finish their backlog before you stop them")]
 }
 
 fn topics(names: &[String]) -> String {
@@ -343,6 +310,7 @@ fn named(noun: &str, names: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::ApiKey;
 
     fn kafka_2_8() -> Source {
         let apis = [(ApiKey::Fetch as i16, 0..=12), (ApiKey::DescribeCluster as i16, 0..=0)];

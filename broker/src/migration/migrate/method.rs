@@ -25,7 +25,9 @@ impl Method {
     pub(super) fn summary(self) -> &'static str {
         match self {
             Self::Adopt => "keeps the machines, disks and addresses; all brokers stop briefly",
-            Self::Link => "needs no downtime; copies all data, and clients get a new address",
+            Self::Link => {
+                "copies all data while Kafka runs; clients stop once, and get a new address"
+            }
         }
     }
 }

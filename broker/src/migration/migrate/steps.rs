@@ -118,26 +118,22 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
             command("users", " --from __cluster_metadata-0"),
         ));
     }
+    steps.push(Step::run("Wait until the lag is small.", command("describe", " --watch")));
+    steps.push(Step::manual("Stop all clients of the copied topics, the producers first."));
+    if source.has_schemas() {
+        steps.push(Step::manual(
+            "Stop the schema registry, because the switch refuses its group. Afterwards, restart \
+             it on Sapwood, or replace it.",
+        ));
+    }
     steps.extend([
-        Step::run("Wait until the lag is small.", command("describe", " --watch")),
-        Step::run("Let clients use either cluster.", command("join", "")),
-        Step::manual(format!("Restart the clients one by one with bootstrap.servers={target}.")),
+        Step::run("Switch. This cannot be undone.", command("switch", "")),
+        Step::manual(format!("Start the clients with bootstrap.servers={target}.")),
     ]);
-    let must_stop = source.groups.iter().flatten().any(|it| it.is_share() || it.is_streams());
-    let stop = "Stop the applications of share groups and streams groups. Members of share groups must use Kafka until then.";
-    steps.extend(must_stop.then(|| Step::manual(stop)));
-    let stop_registry = "Stop the schema registry, because the switch refuses its group. Afterwards, restart it on Sapwood, or replace it.";
-    steps.extend(source.has_schemas().then(|| Step::manual(stop_registry)));
-    steps.extend([
-        Step::run("Check that no client still uses Kafka.", command("switch", " --dry-run")),
-        Step::run(
-            "Switch. New records are copied back, so `sapwood link switch-back` can undo this.",
-            command("switch", ""),
-        ),
-    ]);
-    let start = format!("Start the stopped applications with bootstrap.servers={target}.");
-    steps.extend(must_stop.then(|| Step::manual(start)));
-    steps.push(Step::run("When you no longer need Kafka, end the link.", command("finish", "")));
+    steps.push(Step::run(
+        "End the link. This checks that no client has stayed with Kafka.",
+        command("finish", ""),
+    ));
     steps.extend(registry(source, &format!("-b {target}")));
     steps
 }

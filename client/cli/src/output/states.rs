@@ -41,12 +41,12 @@ pub(super) fn tone_of(key: &str, text: &str) -> Option<Tone> {
 fn of_state(state: &str) -> Option<Tone> {
     let tone = match state {
         "Stable" | "Ongoing" | "CompleteCommit" => Tone::Good,
-        "copying" | "joined" | "switched" | "would lead" => Tone::Good,
+        "copying" | "switched" | "would lead" => Tone::Good,
         "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling" | "NotReady" => {
             Tone::Warning
         }
         "PrepareCommit" | "PrepareAbort" | "PrepareEpochFence" | "CompleteAbort" => Tone::Warning,
-        "switching" | "switching back" | "unknown" => Tone::Warning,
+        "unknown" => Tone::Warning,
         "Dead" | "down" => Tone::Bad,
         "Empty" => Tone::Dim,
         _ => return None,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ids::{Offset, TopicPartition};
 
-use super::{Evidence, Generations, Group, Violation, is_compacted};
+use super::{Evidence, Group, Violation, is_compacted};
 use crate::sim::history::{Event, Mark};
 use crate::sim::plan::Conduct;
 
@@ -75,16 +75,8 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
         }
     }
     for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
-        // A link drops the leader epochs of commits. If the source loses a record that was read, the group may therefore skip the one
-        // that takes its offset (docs/decisions/switch.md).
-        let was_replaced = |at| {
-            group.generations == Generations::PerCluster
-                && seen.iter().any(|(of, read, _)| (*of, *read) == (partition, at))
-        };
-        let missed = content
-            .records
-            .iter()
-            .find(|(at, mark)| !seen.contains(&(partition, **at, **mark)) && !was_replaced(**at));
+        let missed =
+            content.records.iter().find(|(at, mark)| !seen.contains(&(partition, **at, **mark)));
         if let Some((offset, mark)) = missed {
             let found =
                 format!("group {} has never read {mark:?} at {partition}@{offset}", group.name);

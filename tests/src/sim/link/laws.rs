@@ -115,7 +115,7 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     failed.collect()
 }
 
-/// Waits until consumers find the same records at the same offsets in both clusters, and returns those of `events`. Reports a violation on
+/// Waits until consumers find the source's records at the same offsets here, and returns those of `events`. Reports a violation on
 /// timeout. The copy of the journal may have stopped instead, but only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
     let (Pair { source, here, .. }, limit) = (pair, Instant::now() + PATIENCE);
@@ -130,8 +130,13 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let all: Vec<_> = events(EVENTS).chain(journal().filter(|_| stopped.is_none())).collect();
         let theirs = logs(source, all.clone()).await;
         let mut ours = logs(here, all).await;
-        let differing =
-            ours.iter().find_map(|(of, ours)| Some((of, difference(ours, theirs.get(of)?)?)));
+        let differing = ours.iter().find_map(|(of, ours)| {
+            let theirs = theirs.get(of)?;
+            // The switched topic has gone on here.
+            let shared =
+                if &*of.topic == EVENTS { theirs.len().min(ours.len()) } else { ours.len() };
+            Some((of, difference(&ours[..shared], theirs)?))
+        });
         let links =
             Admin::new(here.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
         match differing {

@@ -1,6 +1,7 @@
 //! The migration: the clients of both clusters, and the operator who moves them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use client::Error;
@@ -8,13 +9,12 @@ use client::admin::{Admin, LinkAction, LinkChange, LinkSpec};
 use client::offsets::Isolation;
 use client::producer::Compression;
 use futures::future::join;
-use protocol::ids::LeaderEpoch;
 use protocol::link::LinkState;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Pair, laws};
 use crate::sim::check::{Generations, Group};
@@ -34,27 +34,27 @@ const LINK: &str = "old";
 /// The time limit for each step of the migration, including the faults that delay it.
 pub(super) const PATIENCE: Duration = Duration::from_secs(150);
 
-/// The number of switches that may be needed until one reports a direct writer.
-const INTRUSION_ATTEMPTS: u32 = 3;
+/// The number of attempts that a command may need until it reports a writer at the source.
+const REFUSAL_ATTEMPTS: u32 = 3;
 
-/// The writers that connect to the source, and those that connect here.
-const OLD_WRITER: (u32, Promise) = (0, Promise::Once);
+/// The writers that connect to the source, and those that replace them here.
+const OLD_WRITERS: [(u32, Promise); 2] = [(0, Promise::Once), (5, Promise::AtLeastOnce)];
 const NEW_WRITERS: [(u32, Promise); 2] = [(1, Promise::Once), (2, Promise::AtLeastOnce)];
 /// The source may lose the records of this writer.
 const JOURNAL_WRITER: (u32, Promise) = (3, Promise::UntilPowerCut);
-/// The first of the two writers that the source gains at the end.
+/// The writer that the source gains at the end.
 const INTRUDER: (u32, Promise) = (4, Promise::Once);
 
-/// The ids of the members of each group: one at the source, one that starts here, and one that replaces the first.
-const MEMBER_IDS: [u32; 3] = [10, 11, 12];
-const SUBSCRIBER_IDS: [u32; 3] = [20, 21, 22];
+/// The ids of the members of each group: two at the source, and two that replace them here.
+const MEMBER_IDS: [u32; 4] = [10, 11, 12, 13];
+const SUBSCRIBER_IDS: [u32; 4] = [20, 21, 22, 23];
 /// The ids of the other clients.
 const OPERATOR: u32 = 70;
 const COPIER: u32 = 80;
 
 /// Returns the delivery guarantees of the writers of `events`.
 pub(super) fn promises() -> BTreeMap<u32, Promise> {
-    NEW_WRITERS.into_iter().chain([OLD_WRITER]).collect()
+    NEW_WRITERS.into_iter().chain(OLD_WRITERS).collect()
 }
 
 /// Returns the groups. Each has members in both clusters.
@@ -126,10 +126,10 @@ impl Migration {
         on_call.spawn(elect_uncleanly(here.clone()));
         writers.spawn(write(self.pair.source.clone(), writer(JOURNAL_WRITER, JOURNAL), until));
         let done = watch::Sender::new(false);
-        Box::pin(self.move_clients(&mut writers, &mut members, &done)).await;
         let mut reader = Reader::new(&here, READER, events(EVENTS), Isolation::ReadUncommitted);
+        let moving = self.move_clients(&mut writers, &mut members, &done);
         let reading = reader.read_for(until.saturating_duration_since(Instant::now()));
-        Box::pin(join(reading, self.switch_until(until))).await;
+        Box::pin(join(reading, moving)).await;
 
         calm.notified().await;
         sleep(Duration::from_secs(1)).await;
@@ -137,12 +137,10 @@ impl Migration {
         finish(&here, "a writer", &mut writers).await;
         let written = Box::pin(laws::converge(&self.pair, &mut self.counts)).await;
         let mut found = Found { written, ..Found::default() };
-        let mut last = last_records(&found.written);
+        let last = last_records(&found.written);
         if !reader.read_to(&last, PATIENCE).await {
             here.broken("a reader does not reach the ends of the logs");
         }
-        // Forwarded commits have no leader epoch.
-        last.iter_mut().for_each(|(_, place)| place.epoch = LeaderEpoch::NONE);
         let copiers = (self.plan.copiers > 0).then_some(COPIERS);
         for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
             if timeout(PATIENCE, drained(&self.admin, group, &last)).await.is_err() {
@@ -156,86 +154,94 @@ impl Migration {
         }
         done.send_replace(true);
         finish(&here, "a member", &mut members).await;
-        // Transactions prevent a switch back in any case.
-        if self.plan.copiers == 0 {
-            Box::pin(self.intrude()).await;
-        }
+        Box::pin(self.intrude()).await;
         (found, self.counts)
     }
 
-    /// Starts clients at the source, joins the link, and starts clients here. Both kinds work together until the old ones stop.
+    /// Runs the clients at the source for a while, stops them, switches, and starts them here.
     async fn move_clients(
         &mut self,
         writers: &mut JoinSet<()>,
         members: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
     ) {
-        let [source, here] =
-            [&self.pair.source, &self.pair.here].map(|it| self.pair.for_clients(it));
-        let (mut old, is_moved) = (JoinSet::new(), watch::Sender::new(false));
-        let moved_at = Instant::now() + self.plan.length / 3;
-        old.spawn(write(source.clone(), writer(OLD_WRITER, EVENTS), moved_at));
-        self.begin_members(&source, 0, &mut old, &is_moved);
-        sleep(self.rng.random_range(Duration::ZERO..self.plan.length / 4)).await;
-        self.reach(LinkAction::Join, LinkState::Joined).await;
+        let source = self.pair.for_clients(&self.pair.source);
+        let here = self.pair.for_clients(&self.pair.here);
+        let mut old_clients = JoinSet::new();
+        let are_stopped = watch::Sender::new(false);
+        for one in OLD_WRITERS {
+            let stopped = are_stopped.subscribe();
+            let runs = move || !*stopped.borrow();
+            old_clients.spawn(write_while(source.clone(), writer(one, EVENTS), runs));
+        }
+        self.begin_members(&source, 0..2, &mut old_clients, &are_stopped);
+        sleep(self.rng.random_range(self.plan.length / 4..self.plan.length / 2)).await;
+        // A fault could stall all clients for so long that they would seem to have stopped.
+        if self.plan.faults.is_empty() {
+            self.expect_refusal(LinkAction::Switch, "in the last few seconds").await;
+            self.counts.insert("writer before a switch", 1);
+        }
+        are_stopped.send_replace(true);
+        finish(&here, "a client of the source", &mut old_clients).await;
+
+        self.switch().await;
         for one in NEW_WRITERS {
             let stopped = self.stopped.subscribe();
-            writers
-                .spawn(write_while(here.clone(), writer(one, EVENTS), move || !*stopped.borrow()));
+            let runs = move || !*stopped.borrow();
+            writers.spawn(write_while(here.clone(), writer(one, EVENTS), runs));
         }
-        self.begin_members(&here, 1, members, done);
-        if self.plan.copiers > 0 {
-            members.spawn(copy(here.clone(), COPIER, done.subscribe()));
-        }
-        sleep_until(moved_at).await;
-        is_moved.send_replace(true);
-        finish(&here, "a client of the source", &mut old).await;
-        self.begin_members(&here, 2, members, done);
+        self.begin_members(&here, 2..4, members, done);
+        // The faults may have ended by now, and the clients still need some time to work.
+        sleep(Duration::from_secs(3)).await;
     }
 
-    /// Starts the `nth` member of each group.
+    /// Starts the members of each group whose ids are at these places, and the transactional copier.
     fn begin_members(
         &self,
         side: &World,
-        nth: usize,
+        places: Range<usize>,
         tasks: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
     ) {
-        let Plan { members, subscribers, is_cooperative, conduct, .. } = self.plan;
-        if members > 0 {
-            let id = MEMBER_IDS[nth];
-            tasks.spawn(Member::work(side.clone(), id, is_cooperative, conduct, done.subscribe()));
-        }
-        if subscribers > 0 {
-            tasks.spawn(subscribe(side.clone(), SUBSCRIBER_IDS[nth], conduct, done.subscribe()));
-        }
-    }
-
-    /// Switches and switches back, and continues to do so until the deadline. Transactions rule out switching back.
-    async fn switch_until(&mut self, until: Instant) {
-        self.reach(LinkAction::Switch, LinkState::Switched).await;
-        let steps = [
-            (LinkAction::SwitchBack, LinkState::Joined),
-            (LinkAction::Switch, LinkState::Switched),
-        ];
-        for (number, (action, state)) in steps.into_iter().cycle().enumerate() {
-            sleep(self.rng.random_range(Duration::ZERO..Duration::from_secs(4))).await;
-            if self.plan.copiers > 0 || (number > 0 && Instant::now() >= until) {
-                return;
+        let Plan { members, subscribers, copiers, is_cooperative, conduct, .. } = self.plan;
+        for place in places {
+            if members > 0 {
+                let id = MEMBER_IDS[place];
+                tasks.spawn(Member::work(
+                    side.clone(),
+                    id,
+                    is_cooperative,
+                    conduct,
+                    done.subscribe(),
+                ));
             }
-            self.reach(action, state).await;
+            if subscribers > 0 {
+                tasks.spawn(subscribe(
+                    side.clone(),
+                    SUBSCRIBER_IDS[place],
+                    conduct,
+                    done.subscribe(),
+                ));
+            }
+        }
+        if copiers > 0 {
+            tasks.spawn(copy(side.clone(), COPIER, done.subscribe()));
         }
     }
 
-    /// Repeats a change until the topics are in its state. Faults may make it fail, but not forever.
-    async fn reach(&mut self, action: LinkAction, state: LinkState) {
+    /// Repeats the switch until the link has switched. Faults may make it fail, but not forever.
+    async fn switch(&mut self) {
         let limit = Instant::now() + PATIENCE;
-        while self.pair.state() != Some(state) {
-            let Err(why) = self.change(action).await else { continue };
+        while self.pair.state() != Some(LinkState::Switched) {
+            let Err(why) = self.change(LinkAction::Switch).await else { break };
             if Instant::now() >= limit {
-                return self.pair.here.broken(format!("cannot {action}: {why}"));
+                return self.pair.here.broken(format!("cannot switch: {why}"));
             }
             sleep(Duration::from_secs(1)).await;
+        }
+        self.counts.insert("switch", 1);
+        if self.plan.copiers > 0 {
+            self.counts.insert("switch with transactions", 1);
         }
     }
 
@@ -250,46 +256,34 @@ impl Migration {
             if failed.is_empty() { Ok(()) } else { Err(failed.join(" ")) }
         });
         self.pair.here.note(Event::Struck(format!("{action}: {outcome:?}")));
-        let kind = match (&outcome, action) {
-            (Err(_), _) => "failed change",
-            (Ok(()), LinkAction::Switch) => "switch",
-            (Ok(()), LinkAction::SwitchBack) => "switch back",
-            (Ok(()), _) => "join",
-        };
-        *self.counts.entry(kind).or_default() += 1;
+        if outcome.is_err() {
+            *self.counts.entry("failed change").or_default() += 1;
+        }
         outcome
     }
 
-    /// Lets a client write to the source directly. A switch in either direction must then change nothing, and name that as the reason.
-    async fn intrude(&mut self) {
-        let (source, state) = (self.pair.source.clone(), self.pair.state());
-        let (action, reason, kind) = match state {
-            Some(LinkState::Joined) => {
-                (LinkAction::Switch, "write to the source directly", "writer before a switch")
-            }
-            _ => (LinkAction::SwitchBack, "has written to the source", "writer after a switch"),
-        };
-        // The source has the first records before the switch begins, and gains more while it runs.
-        let plan = writer(INTRUDER, EVENTS);
-        Box::pin(write(source.clone(), plan.clone(), Instant::now() + Duration::from_secs(1)))
-            .await;
-        let mut intruder = JoinSet::new();
-        intruder
-            .spawn(write_while(source.clone(), WriterPlan { id: plan.id + 1, ..plan }, || true));
-        // Another check may fail before the link has noticed the writer.
-        for attempt in 1..=INTRUSION_ATTEMPTS {
-            let (outcome, now) = (self.change(action).await, self.pair.state());
-            match &outcome {
-                Err(why) if now == state && why.contains(reason) => break,
-                Err(_) if now == state && attempt < INTRUSION_ATTEMPTS => {}
-                _ => {
-                    return source.broken(format!(
-                        "{action} with a direct writer: {outcome:?}, from {state:?} to {now:?}"
-                    ));
-                }
+    /// Requests a change that must fail for this reason, and must leave the link as it is.
+    async fn expect_refusal(&mut self, action: LinkAction, reason: &str) {
+        let before = self.pair.state();
+        // A connection that a fault has broken earlier may make an attempt fail for another reason.
+        for _ in 0..REFUSAL_ATTEMPTS {
+            let outcome = self.change(action).await;
+            let after = self.pair.state();
+            match outcome {
+                Err(why) if after == before && why.contains(reason) => return,
+                Err(_) if after == before => {}
+                _ => break,
             }
         }
-        self.counts.insert(kind, 1);
+        self.pair.here.broken(format!("{action} does not report a writer at the source"));
+    }
+
+    /// Lets a client write to the source after the switch. The link must then refuse to finish.
+    async fn intrude(&mut self) {
+        let until = Instant::now() + Duration::from_secs(1);
+        Box::pin(write(self.pair.source.clone(), writer(INTRUDER, EVENTS), until)).await;
+        self.expect_refusal(LinkAction::Finish, "since the switch").await;
+        self.counts.insert("writer after a switch", 1);
     }
 }
 

@@ -1,4 +1,4 @@
-//! A link under faults: one simulated cluster copies another, joins it, and switches back and forth, while both of them fail.
+//! A link under faults: one simulated cluster copies another and switches, while both of them fail.
 //!
 //! The clients of `events` move from the source to the new cluster, which is called "here" ([`migration`]). The `journal` is only copied,
 //! so the source may lose its records. Delays and silence on the shared network make the source respond late. At the end, the source

@@ -1,8 +1,7 @@
-//! Links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `compat`.
+//! Links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `clients/link`.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::Path;
 use std::time::Duration;
 
 use client::ErrorCode;
@@ -15,7 +14,6 @@ use client::producer::{ProducerOptions, Record};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::fixtures::cluster::succeeds_in_time;
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::peers::earlier_release;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
@@ -301,33 +299,6 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     write(&source, &topic, 1).await;
     await_extent(&here, &topic, (0, 19)).await;
     assert_eq!(content(&here, &topic).await[..18], expected);
-}
-
-#[tokio::test]
-#[ignore = "slow: needs the earlier release"]
-async fn a_link_can_be_created_only_after_the_last_node_is_upgraded() {
-    let earlier = earlier_release().expect("the earlier release");
-    let mut new = Cluster::of_release(3, &earlier).expect("three brokers");
-    let old = Sapwood::start().expect("a source");
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.brokers[0].address()));
-    let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
-    write(&source, &topic, 10).await;
-    let mut restart = |broker: usize, release: Option<&Path>| {
-        new.brokers[broker].stop().expect("a clean shutdown");
-        new.brokers[broker].restart_as(release).expect("the other release starts");
-    };
-    for upgraded in 0..2 {
-        restart(upgraded, None);
-        let refused = here.admin().create_link(spec(&old)).await.expect_err("a node is too old");
-        assert!(refused.to_string().contains("upgrade all nodes"), "{refused}");
-    }
-    // The attempts have left nothing in the metadata that prevents a downgrade.
-    restart(1, Some(&*earlier));
-    restart(1, None);
-    restart(2, None);
-    succeeds_in_time(&new, &["cluster", "upgrade", "--yes"]);
-    succeeds_in_time(&new, &["link", "create", "old", "--source", &old.address().to_string()]);
-    await_extent(&here, &topic, (0, 10)).await;
 }
 
 /// Regression: both commands ignored a transaction for the first quarter of an hour.

@@ -1,30 +1,25 @@
-//! Joins and switches links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `compat`.
+//! Switches links whose source is another Sapwood cluster. Those from Apache Kafka are in `clients/link`.
 
-mod failures;
-mod handover;
-mod members;
-mod old_clients;
+mod fence;
 mod queues;
-mod relay;
-mod rights;
 
-use std::cell::Cell;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use client::admin::{
-    Committed, CommittedOffset, LinkAction, LinkChange, LinkCheck, LinkSpec, NewTopic,
+    Committed, CommittedOffset, LinkAction, LinkChange, LinkCheck, LinkSpec, LinkState, NewTopic,
 };
+use client::cluster::CoordinatorType;
 use client::offsets::Isolation;
-use client::producer::{ProducerOptions, Record};
-use protocol::ids::{Offset, TopicName};
-use sapwood_tests::process::{Sapwood, wait};
+use client::producer::Record;
+use protocol::ids::{LeaderEpoch, Offset, TopicName};
+use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Two brokers, and a joined topic.
-struct Joined {
+/// Two clusters, and a link that copies a topic with one partition.
+struct Linked {
     source: TestClient,
     here: TestClient,
     topic: TopicName,
@@ -32,32 +27,27 @@ struct Joined {
     brokers: Vec<Sapwood>,
 }
 
-impl Joined {
+impl Linked {
     async fn start() -> Self {
-        Self::with_partitions(1).await
+        let old = Sapwood::start().expect("a source");
+        Self::of(old, Sapwood::start().expect("a broker")).await
     }
 
-    async fn with_partitions(count: i32) -> Self {
-        let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-        Self::of(old, new, count).await
+    /// Creates the topic at `old`, and the link at `new`.
+    async fn of(old: Sapwood, new: Sapwood) -> Self {
+        Self::between([old.address(), new.address()], vec![old, new]).await
     }
 
-    /// Creates the topic at `old`, and joins it at `new`.
-    async fn of(old: Sapwood, new: Sapwood, count: i32) -> Self {
-        Self::between([old.address(), new.address()], vec![old, new], count).await
-    }
-
-    async fn between([old, new]: [SocketAddr; 2], brokers: Vec<Sapwood>, count: i32) -> Self {
-        let (source, here) = (TestClient::to(old), TestClient::to(new));
-        let topic =
-            source.create(NewTopic::new("orders").partitions(count)).await.expect("a topic");
+    async fn between([old, new]: [SocketAddr; 2], brokers: Vec<Sapwood>) -> Self {
+        let source = TestClient::to(old);
+        let here = TestClient::to(new);
+        let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
         let bootstrap = old.to_string();
         let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
         here.admin().create_link(spec).await.expect("the link is created");
-        let joined = Self { source, here, topic, brokers };
-        joined.await_ends(0).await;
-        joined.change(LinkAction::Join).await;
-        joined
+        let linked = Self { source, here, topic, brokers };
+        linked.await_ends(0).await;
+        linked
     }
 
     /// Returns the failed checks of a change.
@@ -67,7 +57,7 @@ impl Joined {
         checks.into_iter().filter(|check| !check.passed).collect()
     }
 
-    /// Makes a change. Like `--wait`, it tries again, because a switch gives up if a busy machine cannot finish it within the hold.
+    /// Makes a change. Like `--wait`, it tries again until the checks pass.
     async fn change(&self, action: LinkAction) {
         let mut failed = Vec::new();
         let has_changed = async || {
@@ -76,6 +66,15 @@ impl Joined {
         };
         let changed = wait::until_async("the change", LIMIT, has_changed).await;
         assert!(changed.is_ok(), "{action}: {failed:?}");
+    }
+
+    async fn assert_refuses(&self, action: LinkAction, reason: &str) {
+        let failed = self.try_change(action, true).await;
+        assert!(failed.iter().any(|check| check.text.contains(reason)), "{action}: {failed:?}");
+    }
+
+    async fn state(&self) -> LinkState {
+        self.here.admin().describe_links(Some("old")).await.expect("the link")[0].state
     }
 
     fn record(&self, number: i64) -> Record {
@@ -91,127 +90,119 @@ impl Joined {
         }
     }
 
-    /// Returns the values of the committed records.
-    async fn values(&self, client: &TestClient) -> Vec<i64> {
-        let read = client.read_as(&self.topic, 1, Isolation::ReadCommitted).await.expect("records");
-        let values = read.into_values().flatten().map(|record| record.value.expect("a value"));
+    /// Returns the values of the committed records here.
+    async fn values(&self) -> Vec<i64> {
+        let read = self.here.read_as(&self.topic, 1, Isolation::ReadCommitted).await;
+        let records = read.expect("records").into_values().flatten();
+        let values = records.map(|record| record.value.expect("a value"));
         values.map(|value| String::from_utf8_lossy(&value).parse().expect("a number")).collect()
     }
 
-    async fn commit(&self, offset: i64) {
-        let offset = CommittedOffset::at(Offset(offset));
-        let offsets = Committed::from([(partition(&self.topic, 0), offset)]);
-        self.here.admin().commit_offsets("readers", &offsets).await.expect("a commit");
+    /// Commits an offset at the source, and returns it.
+    async fn commit(&self, offset: i64) -> CommittedOffset {
+        let leader_epoch = LeaderEpoch(0);
+        let committed = CommittedOffset { leader_epoch, ..CommittedOffset::at(Offset(offset)) };
+        let offsets = Committed::from([(partition(&self.topic, 0), committed.clone())]);
+        self.source.admin().commit_offsets("readers", &offsets).await.expect("a commit");
+        committed
     }
 
-    async fn committed(&self, client: &TestClient) -> Option<i64> {
-        let mut offsets = client.admin().committed_offsets("readers").await.expect("offsets");
-        offsets.remove(&partition(&self.topic, 0)).flatten().map(|it| it.offset.get())
-    }
-
-    /// Writes numbered records one by one while `work` runs, and once more after it. Returns their number.
-    async fn write_during(&self, options: ProducerOptions, work: impl Future<Output = ()>) -> i64 {
-        let is_transactional = options.transactional_id.is_some();
-        let (producer, is_done) =
-            (self.here.producer(options).expect("a producer"), Cell::new(false));
-        if is_transactional {
-            producer.init_transactions().await.expect("a producer id");
-        }
-        let writing = async {
-            let mut count = 0;
-            loop {
-                let is_last = is_done.get();
-                if is_transactional {
-                    producer.begin_transaction().expect("a transaction");
-                }
-                producer.write(self.record(count)).await.expect("no write fails");
-                if is_transactional {
-                    producer.commit_transaction().await.expect("no commit fails");
-                }
-                count += 1;
-                if is_last {
-                    return count;
-                }
-            }
-        };
-        let working = async {
-            work.await;
-            is_done.set(true);
-        };
-        tokio::join!(writing, working).0
+    async fn committed_here(&self) -> Option<CommittedOffset> {
+        let mut offsets = self.here.admin().committed_offsets("readers").await.expect("offsets");
+        offsets.remove(&partition(&self.topic, 0)).flatten()
     }
 }
 
 #[tokio::test]
-async fn a_producer_continues_through_a_switch_and_both_clusters_get_each_record_once() {
-    let link = Joined::start().await;
-    let count =
-        link.write_during(ProducerOptions::default(), link.change(LinkAction::Switch)).await;
-    link.await_ends(count).await;
-    for client in [&link.source, &link.here] {
-        assert_eq!(link.values(client).await, (0..count).collect::<Vec<_>>());
-    }
-}
+async fn a_switch_waits_for_the_clients_and_moves_records_offsets_and_transactions() {
+    let link = Linked::start().await;
+    let aborted = link.source.leave_open("t", link.record(-1)).await.expect("a transaction");
+    aborted.abort_transaction().await.expect("an abort");
+    let open = link.source.leave_open("t", link.record(0)).await.expect("a transaction");
+    link.assert_refuses(
+        LinkAction::Switch,
+        "are open at the source: \"t\", orders-0 from offset 2",
+    )
+    .await;
+    open.commit_transaction().await.expect("a commit");
+    let committed = link.commit(3).await;
+    assert_eq!(link.state().await, LinkState::Copying);
 
-#[tokio::test]
-#[ignore = "slow: switches three times"]
-async fn records_and_offsets_follow_a_link_that_switches_back_and_forth() {
-    let link = Joined::start().await;
-    link.here.write([link.record(-1), link.record(-1), link.record(-1)]).await.expect("records");
-    let switching = async {
-        link.commit(1).await;
-        assert_eq!(link.committed(&link.source).await, Some(1), "the commit is forwarded");
-        link.change(LinkAction::Switch).await;
-        assert_eq!(link.committed(&link.here).await, Some(1), "the offset is handed over");
-        link.commit(2).await;
-        link.change(LinkAction::SwitchBack).await;
-        assert_eq!(link.committed(&link.source).await, Some(2), "the offset is handed back");
-        link.change(LinkAction::Switch).await;
-    };
-    let count = link.write_during(ProducerOptions::default(), Box::pin(switching)).await;
-    link.await_ends(3 + count).await;
-    for client in [&link.source, &link.here] {
-        assert_eq!(link.values(client).await[3..], (0..count).collect::<Vec<_>>());
-    }
-    link.change(LinkAction::Finish).await;
-}
+    link.change(LinkAction::Switch).await;
+    assert_eq!(link.committed_here().await, Some(committed));
+    let restarted = link.here.leave_open("t", link.record(1)).await.expect("a transaction");
+    restarted.commit_transaction().await.expect("a commit");
+    let has_all = async || link.values().await == [0, 1];
+    wait::until_async("the last marker", LIMIT, has_all).await.expect("each record is there once");
+    assert_eq!(link.try_change(LinkAction::Finish, true).await, []);
 
-#[tokio::test]
-#[ignore = "slow: creates transaction coordinators in two clusters"]
-async fn a_transactional_producer_continues_through_a_switch_and_rules_out_switching_back() {
-    let link = Joined::start().await;
-    let options =
-        ProducerOptions { transactional_id: Some("t".into()), ..ProducerOptions::default() };
-    let count = link.write_during(options, link.change(LinkAction::Switch)).await;
-    let has_all = async || link.values(&link.here).await == (0..count).collect::<Vec<_>>();
-    wait::until_async("the last marker", LIMIT, has_all)
-        .await
-        .expect("each record is committed once");
-    let is_reported = async || {
-        let failed = link.try_change(LinkAction::SwitchBack, true).await;
-        failed.iter().any(|check| check.text.contains("belongs to a transaction"))
-    };
-    wait::until_async("the obstacle", LIMIT, is_reported).await.expect("the reason is reported");
+    // The log here is now the longer one, which must not hide the record.
+    link.source.write([link.record(-1)]).await.expect("a stray record");
+    link.assert_refuses(LinkAction::Finish, "since the switch: orders-0 (offsets 4 to 4)").await;
 }
 
 #[tokio::test]
 #[ignore = "slow: waits until the checks give up"]
-async fn a_producer_at_the_source_prevents_the_switch() {
-    let (link, is_done) = (Joined::start().await, Cell::new(false));
-    let producer = link.source.producer(ProducerOptions::default()).expect("a producer");
-    producer.write(link.record(0)).await.expect("a direct write");
+async fn a_producer_at_the_source_prevents_the_switch_even_if_it_pauses() {
+    let link = Linked::start().await;
+    link.source.write([link.record(0)]).await.expect("a record");
+    link.await_ends(1).await;
     let writing = async {
-        while !is_done.get() {
-            producer.write(link.record(0)).await.expect("a direct write");
+        loop {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            link.source.write([link.record(0)]).await.expect("a record");
         }
     };
-    let switching = async {
-        let failed = link.try_change(LinkAction::Switch, false).await;
-        is_done.set(true);
-        failed
+    let failed = tokio::select! {
+        failed = link.try_change(LinkAction::Switch, false) => failed,
+        () = writing => unreachable!("the producer does not stop"),
     };
-    let ((), failed) = tokio::join!(writing, switching);
     assert!(failed.iter().any(|check| check.text.contains("orders-0 (producer id ")), "{failed:?}");
-    link.here.write([link.record(1)]).await.expect("the topic is still joined");
-    assert_eq!(link.values(&link.source).await.last(), Some(&1));
+    assert_eq!(link.state().await, LinkState::Copying);
+}
+
+/// Regression: no broker listed the group, so the switch succeeded without its last commit.
+#[tokio::test]
+#[ignore = "slow: restarts a broker of the source"]
+async fn a_switch_waits_for_a_group_whose_coordinator_is_down() {
+    let mut cluster = Cluster::start_with(3, |_, properties| {
+        properties.set("offsets.topic.replication.factor", "1");
+    })
+    .expect("a source");
+    let client = TestClient::to(cluster.brokers[0].address()).cluster();
+    let coordinator = client.coordinator_of(CoordinatorType::Group, "readers").await;
+    let place = usize::try_from(coordinator.expect("a coordinator").get() - 1).expect("an index");
+    let mut coordinator = cluster.brokers.remove(place);
+    let link = Linked::of(cluster.brokers.remove(0), Sapwood::start().expect("a broker")).await;
+    link.source.write([link.record(0), link.record(1)]).await.expect("records");
+    link.commit(1).await;
+    let is_copied = async || link.committed_here().await.is_some();
+    wait::until_async("the first offset", LIMIT, is_copied).await.expect("in time");
+    let last = link.commit(2).await;
+    coordinator.stop().expect("a clean stop");
+    assert!(!link.try_change(LinkAction::Switch, false).await.is_empty());
+    coordinator.restart().expect("a restart");
+    link.change(LinkAction::Switch).await;
+    assert_eq!(link.committed_here().await, Some(last));
+}
+
+#[tokio::test]
+#[ignore = "slow: switches, and waits for compaction"]
+async fn a_copy_is_compacted_from_the_switch_on_and_its_link_can_still_finish() {
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start_with(|properties| {
+        properties.set("log.cleaner.backoff.ms", "100");
+    });
+    let link = Linked::of(old, new.expect("a broker")).await;
+    let settings = "-c cleanup.policy=compact -c segment.ms=100 -c min.cleanable.dirty.ratio=0";
+    let source = link.brokers[0].address().to_string();
+    run_sapwood(&source, &format!("topic alter orders {settings}")).expect("the settings");
+    link.source.write([link.record(0).key("same")]).await.expect("a record");
+    link.change(LinkAction::Switch).await;
+    let is_compacted = async || {
+        link.here.write([link.record(1).key("same")]).await.expect("a record");
+        !link.values().await.contains(&0)
+    };
+    wait::until_async("compaction", LIMIT, is_compacted).await.expect("in time");
+    assert_eq!(link.try_change(LinkAction::Finish, false).await, []);
 }

@@ -155,7 +155,6 @@ async fn a_copy_answers_for_known_schemas_and_takes_new_ones_after_the_switch() 
     assert_eq!(api.register("first", &first).await, Ok(first_id));
     assert_eq!(api.register("third", &record("third", "int")).await, Err(42205));
 
-    run(&new, "link join old --wait 60s");
     run(&new, "link switch old --wait 60s");
     assert_eq!(api.register("second", &second).await, Ok(second_id));
     assert!(api.register("third", &record("third", "int")).await.expect("an id") > second_id);

@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use client::admin::{ConfigChange, LinkAction, LinkChange, LinkSpec};
+use client::admin::{ConfigChange, LinkSpec};
 use client::producer::Record;
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::tiers::{
@@ -87,21 +87,8 @@ async fn a_storage_quota_counts_only_local_bytes() {
     log.assert_has(0..END).await;
 }
 
-/// Makes a change to the link, once its checks pass.
-async fn change_link(log: &Log, action: LinkAction) {
-    let (admin, mut failed) = (log.client().admin(), Vec::new());
-    let has_changed = async || {
-        let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };
-        failed = admin.change_link(change).await.expect("the change is valid");
-        failed.retain(|check| !check.passed);
-        failed.is_empty()
-    };
-    let changed = wait::until_async("the change", LIMIT, has_changed).await;
-    assert!(changed.is_ok(), "{action}: {failed:?}");
-}
-
 #[tokio::test]
-async fn a_link_copies_from_store_to_store_in_both_directions() {
+async fn a_link_copies_from_store_to_store_and_the_copy_outlives_its_source() {
     let folders = [Folder::create(), Folder::create()];
     let (mut source, here) = (Tiered::with_history(&folders[0]), Tiered::start(&folders[1]));
     let (log, bootstrap) = (&here.log, source.broker.address().to_string());
@@ -111,16 +98,13 @@ async fn a_link_copies_from_store_to_store_in_both_directions() {
     log.await_offset(EARLIEST_LOCAL, HISTORY);
     log.assert_has(0..HISTORY).await;
 
-    change_link(log, LinkAction::Join).await;
-    change_link(log, LinkAction::Switch).await;
+    log.run("link switch old --wait 1m");
     source.broker.kill();
     let records = (HISTORY..END).map(|offset| Record::new(Log::topic(), value_of(offset)));
     log.client().write(records).await.expect("the source is not needed");
     log.run("topic alter logs -c local.retention.ms=1");
     log.await_offset(EARLIEST_LOCAL, END);
-    source.broker.restart().expect("the source restarts");
-    source.log.await_offset(LATEST, END);
-    source.log.assert_has(0..END).await;
+    log.assert_has(0..END).await;
 }
 
 #[test]

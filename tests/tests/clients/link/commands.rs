@@ -33,12 +33,6 @@ fn a_link_is_created_described_updated_and_finished() {
     let (_brokers, target) = linked();
     assert_fails(&target, "link create other", 2, "add --source");
     assert_fails(&target, "link switch kafak", 3, "did you mean \"kafka\"?");
-    assert_fails(
-        &target,
-        "link leave kafka",
-        1,
-        "the link is copying; it can join or switch or finish",
-    );
     assert_fails(&target, "topic alter orders -c retention.ms=1", 1, "belongs to link \"kafka\"");
     run_sapwood(&target, "topic alter orders -c leader.replication.throttled.replicas=*")
         .expect("the throttles of a reassignment are local");
@@ -66,27 +60,16 @@ fn a_link_is_created_described_updated_and_finished() {
 #[test]
 #[ignore = "slow: each switch observes the traffic for a while"]
 fn each_command_moves_the_link_to_its_state() {
-    let (brokers, target) = linked();
-    let steps = [
-        ("join kafka --dry-run", "copying"),
-        ("join kafka", "joined"),
-        ("leave kafka", "copying"),
-        ("join kafka", "joined"),
-        ("switch kafka --dry-run --wait 1m", "joined"),
-        ("switch kafka --wait 1m", "switched"),
-        ("switch-back kafka --wait 1m", "joined"),
-    ];
-    for (value, (command, state)) in (1_000_000..).zip(steps) {
+    let (_brokers, target) = linked();
+    let steps = [("switch kafka --dry-run --wait 1m", "copying"), ("switch kafka", "switched")];
+    for (command, state) in steps {
         run_sapwood(&target, &format!("link {command}")).expect(command);
-        let altered = output(&target, &format!("topic alter orders -c segment.ms={value}"));
+        let altered = output(&target, "topic alter orders -c segment.ms=1000000");
         assert_eq!(altered.code == Some(0), state == "switched", "{command}: {altered:#?}");
         let link = json(&target, "link describe kafka").expect("the link");
         assert_eq!(link["state"], state, "{command}");
         await_output(&target, "link list -o json", "\"lag\": 0");
-        if state == "switched" {
-            assert_fails(&target, "link switch-back kafka", 1, "settings differ: segment.ms");
-            let same = format!("topic alter orders -c segment.ms={value}");
-            run_sapwood(&brokers[0].address().to_string(), &same).expect("the same change");
-        }
     }
+    assert_fails(&target, "link switch kafka", 1, "the link is switched already");
+    run_sapwood(&target, "link finish kafka --yes").expect("the end of the link");
 }

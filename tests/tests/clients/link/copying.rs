@@ -3,9 +3,7 @@
 use sapwood_tests::peers::{KafkaCluster, Library};
 use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
 
-use super::migration::{
-    LIMIT, Migration, TOPIC, WITH_EPOCH, WITHOUT_EPOCH, await_leader, await_output, json, output,
-};
+use super::migration::{LIMIT, Migration, TOPIC, await_leader, await_output, json, output};
 use super::services::Services;
 
 #[test]
@@ -33,24 +31,24 @@ fn survive_unclean_elections(release: &str) {
     migration.kafka.kill(2);
     await_leader(&migration.source, 1);
     write_numbers(&migration.source, TOPIC, 100..190).expect("records on one replica");
-    assert_eq!(migration.await_same_records(WITH_EPOCH).len(), 120);
+    assert_eq!(migration.await_same_records().len(), 120);
     migration.kafka.kill(1);
     migration.kafka.restart(2).expect("a restart of Kafka");
     let is_elected = || (await_leader(&migration.source, 1) == 2).then_some(());
     wait::until_slowly("the unclean election", LIMIT, is_elected).expect("in time");
     write_numbers(&migration.source, TOPIC, 200..230).expect("records at the same offsets");
-    assert_eq!(migration.await_same_records(WITH_EPOCH).len(), 60);
+    assert_eq!(migration.await_same_records().len(), 60);
     await_output(&migration.target, "link describe kafka", "truncated");
 
     // A leader here that lacks records copies them again.
     migration.sapwood.brokers[1].kill();
     await_leader(&migration.target, 1);
     write_numbers(&migration.source, TOPIC, 300..330).expect("records for one copy");
-    assert_eq!(migration.await_same_records(WITH_EPOCH).len(), 90);
+    assert_eq!(migration.await_same_records().len(), 90);
     migration.sapwood.brokers[0].kill();
     migration.sapwood.brokers[1].restart().expect("a restart of Sapwood");
     await_output(&migration.target, &format!("topic elect {TOPIC} --unclean --yes"), "");
-    assert_eq!(migration.await_same_records(WITH_EPOCH).len(), 90);
+    assert_eq!(migration.await_same_records().len(), 90);
     migration.sapwood.brokers[0].restart().expect("a restart of Sapwood");
     await_leader(&migration.target, 2);
 }
@@ -69,12 +67,12 @@ fn the_copy_follows_the_source_and_stopped_clients_continue_after_the_switch() {
     services.await_progress();
     services.stop();
     migration.switch("switch");
+    migration.await_same_records();
     services.add(Library::Python, &migration.target);
     services.await_progress();
     services.await_no_gap();
     services.stop();
     services.assert_no_duplicate_read();
-    migration.await_same_records(WITHOUT_EPOCH);
 }
 
 fn follow_settings(migration: &Migration) {
@@ -89,7 +87,7 @@ fn follow_settings(migration: &Migration) {
     await_output(target, &format!("topic describe {TOPIC} -o json"), "\"partition_count\": 5");
     await_output(target, "topic list", "payments");
     await_output(target, "quota list", "reports");
-    assert_eq!(migration.await_same_records(WITH_EPOCH).len(), 26);
+    assert_eq!(migration.await_same_records().len(), 26);
 
     let refused = write_numbers(target, TOPIC, 0..1).expect_err("the copy is read-only");
     assert!(format!("{refused:#}").contains(&migration.source), "{refused:#}");

@@ -23,20 +23,17 @@ fn every_record_of_a_fast_producer_is_stored_once_at_its_offset() {
     let lag = || json(&migration.target, "link describe kafka")?["lag"].as_u64();
     wait::until_slowly("a small lag", LIMIT, || lag().filter(|lag| *lag < RATE)).expect("in time");
     println!("catching up took {:?}", wait::now() - started);
-    migration.on_target("link join kafka");
     writer.write_for_seconds(2);
+    let copied = writer.stop();
+    migration.switch("switch");
 
-    let mut writer = Writer::start(&migration.target, writer.stop());
-    for verb in ["switch", "switch-back"] {
-        writer.write_for_seconds(4);
-        migration.switch(verb);
-    }
+    let mut writer = Writer::start(&migration.target, copied);
     writer.write_for_seconds(2);
     let count = writer.stop();
-    for bootstrap in [&migration.source, &migration.target] {
+    for (bootstrap, count) in [(&migration.source, copied), (&migration.target, count)] {
         ran("the check", &mut steady("check", bootstrap, &[count]), LIMIT).expect(bootstrap);
     }
-    println!("both clusters have the same {count} records");
+    println!("{copied} of {count} records were copied");
 }
 
 /// An idempotent producer, which checks the offset of each acknowledged record.

@@ -9,9 +9,7 @@ use serde_json::Value;
 pub(super) const LIMIT: Duration = Duration::from_secs(180);
 pub(super) const TOPIC: &str = "orders";
 /// The format of a record with everything that a link preserves.
-pub(super) const WITH_EPOCH: &str = "%p:%o:%e:%T:%k:%v\\n";
-/// The format for records that were copied back, to which Kafka assigns its own leader epoch.
-pub(super) const WITHOUT_EPOCH: &str = "%p:%o:%T:%k:%v\\n";
+const WITH_EPOCH: &str = "%p:%o:%e:%T:%k:%v\\n";
 
 /// Two clusters. The link is named `kafka`.
 pub(super) struct Migration {
@@ -58,7 +56,7 @@ impl Migration {
         run_sapwood(&self.target, words).unwrap_or_else(|error| panic!("{error:#}"))
     }
 
-    /// Runs `switch` or `switch-back`, which may have flags, as soon as its checks pass. It must succeed.
+    /// Runs `switch`, which may be followed by flags, as soon as its checks pass. It must succeed.
     pub(super) fn switch(&self, verb: &str) {
         let started = wait::now();
         let switched = output(&self.target, &format!("link {verb} kafka --wait 3m"));
@@ -67,10 +65,10 @@ impl Migration {
     }
 
     /// Waits until both clusters have the same records at the same offsets, and returns them.
-    pub(super) fn await_same_records(&self, format: &str) -> Vec<String> {
+    pub(super) fn await_same_records(&self) -> Vec<String> {
         let same = wait::until_slowly("the same records in both clusters", LIMIT, || {
-            let original = records(&self.source, format)?;
-            (records(&self.target, format)? == original).then_some(original)
+            let original = records(&self.source, WITH_EPOCH)?;
+            (records(&self.target, WITH_EPOCH)? == original).then_some(original)
         });
         same.unwrap_or_else(|late| panic!("{late}\n{}", self.on_target("link describe kafka")))
     }

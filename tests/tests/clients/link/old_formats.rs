@@ -6,7 +6,7 @@ use anyhow::Result;
 use sapwood_tests::peers::{KafkaCluster, debian::Root};
 use sapwood_tests::process::{Cluster, ran, run_sapwood, wait};
 
-use super::migration::{LIMIT, Migration, output};
+use super::migration::{LIMIT, Migration};
 
 /// The codec of each partition.
 const CODECS: [&str; 4] = ["none", "gzip", "snappy", "lz4"];
@@ -47,30 +47,18 @@ fn old_message_formats_are_copied_at_the_same_offsets_and_the_topics_can_switch(
     migration.sapwood.brokers[0].restart().expect("a restart of Sapwood");
     await_same(&migration, "format-0", 4 * 13);
 
-    // Partitions 2 and 3 still end with a message when copying back begins.
+    // Partitions 2 and 3 still end with a message at the switch.
     for (topic, count) in [("format-0", 4 * 13), ("format-1", 4 * 11)] {
         raise_format(&migration, topic, 0..2, &[30, 31]);
         await_same(&migration, topic, count + 2 * 2);
     }
-    assert_only_current_formats_can_join(&migration);
     migration.switch("switch");
     for (topic, count) in [("format-0", 4 * 14), ("format-1", 4 * 12)] {
         write(&migration.target, topic, 0..4, &[40, 41], NEW_PRODUCER).expect("records");
-        await_same(&migration, topic, count + 4 * 2);
+        let has_all = || records(&migration.target, topic).filter(|all| all.len() == count + 4 * 2);
+        wait::until_slowly("the new records", LIMIT, has_all).expect("in time");
     }
-    migration.switch("switch-back");
-    write(&migration.source, "format-0", 0..4, &[50], NEW_PRODUCER).expect("records");
-    await_same(&migration, "format-0", 4 * 17);
-}
-
-/// By now, only the topic `append-time` is still written in an old format.
-fn assert_only_current_formats_can_join(migration: &Migration) {
-    let rejected = output(&migration.target, "link join kafka");
-    assert_eq!(rejected.code, Some(1), "{rejected:#?}");
-    assert!(rejected.err.contains("below 0.11: append-time. Raise"), "{rejected:#?}");
-    assert!(!migration.on_target("link describe kafka").contains("joined"));
-    migration.on_source("topic alter append-time -c message.format.version=2.8");
-    migration.on_target("link join kafka --dry-run");
+    migration.on_target("link finish kafka --yes");
 }
 
 fn write_mixed(migration: &Migration) {

@@ -4,9 +4,7 @@ use sapwood_tests::peers::Library;
 use sapwood_tests::process::wait;
 use serde_json::Value;
 
-use super::migration::{
-    LIMIT, Migration, TOPIC, WITH_EPOCH, WITHOUT_EPOCH, await_leader, await_output, json,
-};
+use super::migration::{LIMIT, Migration, TOPIC, await_leader, await_output, json};
 use super::services::Services;
 use crate::migrate::assert_recommends;
 
@@ -40,7 +38,7 @@ fn kafka_4_3_moves_in_while_leaders_die() {
     move_in("4.3.1", "adopt");
 }
 
-/// Kills a leader of each cluster in each state of the link. `recommended` is the method that `sapwood migrate` must choose.
+/// Kills a leader of each cluster while the link copies, and one here after the switch. `recommended` is the method that `sapwood migrate` must choose.
 fn move_in(release: &str, recommended: &str) {
     let mut migration = Migration::start(release, 2);
     assert_recommends(&migration.source, &release[..3], recommended);
@@ -56,7 +54,7 @@ fn move_in(release: &str, recommended: &str) {
     kill_kafka_leader(&mut migration, &mut services);
     kill_sapwood_leader(&mut migration, &mut services);
     services.stop();
-    migration.await_same_records(WITH_EPOCH);
+    migration.await_same_records();
     let are_copied =
         || (committed(&migration.target) == committed(&migration.source)).then_some(());
     wait::until_slowly("the same offsets in both clusters", LIMIT, are_copied).expect("in time");
@@ -65,23 +63,15 @@ fn move_in(release: &str, recommended: &str) {
         assert_eq!(topic_id(&migration.target), topic_id(&migration.source));
     }
 
-    migration.on_target("link join kafka");
-    services.add(Library::BusyPython, &migration.target);
-    services.add(Library::Python, &migration.source);
-    services.await_progress();
-    kill_kafka_leader(&mut migration, &mut services);
-    kill_sapwood_leader(&mut migration, &mut services);
-    services.restart(1, &migration.target);
-
     migration.switch("switch");
-    kill_kafka_leader(&mut migration, &mut services);
-    kill_sapwood_leader(&mut migration, &mut services);
-    migration.switch("switch-back");
+    assert_eq!(committed(&migration.target), committed(&migration.source));
+    services.add(Library::BusyPython, &migration.target);
     services.await_progress();
+    kill_sapwood_leader(&mut migration, &mut services);
     services.await_no_gap();
     services.stop();
-    services.assert_stored_once(&migration.source);
-    println!("{} records", migration.await_same_records(WITHOUT_EPOCH).len());
+    services.assert_stored_once(&migration.target);
+    migration.on_target("link finish kafka --yes");
 }
 
 fn kill_kafka_leader(migration: &mut Migration, services: &mut Services) {

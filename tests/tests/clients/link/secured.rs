@@ -7,9 +7,9 @@ use sapwood_tests::process::{Cluster, CmdOutput, Properties, wait};
 use super::migration::{LIMIT, Migration, TOPIC, await_output, output};
 
 const PERMISSIONS: [&str; 5] = [
-    "--allow link --topic * --operation read,write,describe-configs",
-    "--allow link --group * --operation read",
-    "--allow link --transactional-id * --operation write",
+    "--allow link --topic * --operation read,describe-configs",
+    "--allow link --group * --operation describe",
+    "--allow link --transactional-id * --operation describe",
     "--allow link --cluster --operation describe,describe-configs,alter",
     "--allow alice --topic * --producer",
 ];
@@ -41,14 +41,11 @@ fn users_acls_and_transactions_move_in_behind_a_fence() {
     let mut copiers = Copiers::of(migration.source.clone()).expect("librdkafka");
     copiers.fill(0..400);
     copiers.finish(400);
+    // The copiers are killed in the middle of their work, and may leave transactions open.
+    copiers.fill(400..4_000);
     drop(copiers);
-    migration.on_target("link join kafka");
-    let mut copiers = Copiers::of(migration.target.clone()).expect("librdkafka");
-    copiers.fill(400..800);
-    copiers.finish(800);
-    await_write(target, &alice, Some(0));
-    copiers.fill(800..4_000);
     migration.switch("switch --fence");
+    let mut copiers = Copiers::of(migration.target.clone()).expect("librdkafka");
     copiers.fill(4_000..4_400);
     copiers.finish(4_400);
     copiers.assert_never_restarted();
@@ -56,8 +53,7 @@ fn users_acls_and_transactions_move_in_behind_a_fence() {
     await_write(&source, &alice, Some(4));
     await_write(target, &alice, Some(0));
     assert!(!migration.on_target("acl list").contains("fence"));
-    let refused = output(&migration.target, "link switch-back kafka --dry-run");
-    assert!(refused.code == Some(1) && refused.out.contains("transaction"), "{refused:#?}");
+    migration.on_target("link finish kafka --yes");
 }
 
 /// Enables ACLs, and adds a listener that requires TLS and SCRAM.

@@ -36,14 +36,6 @@ impl Services {
         self.running.push(Service::start(library, bootstrap, TOPIC, &dir).expect("a service"));
     }
 
-    /// Restarts the service at this position with other bootstrap addresses.
-    pub(super) fn restart(&mut self, at: usize, bootstrap: &str) {
-        self.running[at].stop().expect("no errors");
-        self.add(self.running[at].library(), bootstrap);
-        self.stopped.push(self.running.swap_remove(at));
-        self.running[at].await_progress().expect("progress");
-    }
-
     /// Waits until every running service has written and read more records.
     pub(super) fn await_progress(&mut self) {
         for service in &mut self.running {

@@ -1,20 +1,15 @@
 //! Tests of links.
 
-use protocol::ids::{LeaderEpoch, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
 use super::*;
 use crate::metadata::{
-    ConfigResource, ConfigValues, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota,
-    QuotaEntity, QuotaKey, framing,
+    ConfigResource, ConfigValues, EntityName, LinkedItem, LinkedTopic, Quota, QuotaEntity,
+    QuotaKey, framing,
 };
 
 const ID: TopicId = TopicId(Uuid::from_u128(77));
-
-fn set_level(harness: &mut Harness, level: i16) -> Result<(), ApiError> {
-    let update = FeatureUpdate { name: LINK_VERSION.into(), level, allow_downgrade: level == 0 };
-    harness.call(UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() })
-}
 
 fn put(source: &str, is_new: bool) -> PutLink {
     let spec =
@@ -31,7 +26,6 @@ fn with_link_and(rules: Arc<dyn ConfigRules>) -> Harness {
     let mut harness = Harness::with_rules(Options::default(), rules);
     harness.call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
     harness.call(registration(1, false)).expect("registered");
-    set_level(&mut harness, 1).expect("enabled");
     harness.call(put("theirs", true)).expect("created");
     harness
 }
@@ -59,8 +53,9 @@ fn version(harness: &Harness) -> LinkVersion {
     LinkVersion::of("old", harness.controller.image()).expect("the link exists")
 }
 
-fn change(harness: &Harness, to: LinkState) -> ChangeLinkState {
-    ChangeLinkState { link: version(harness), to }
+/// Returns the request that switches a link whose only partition ends at offset 5.
+fn switch_request(harness: &Harness) -> SwitchLink {
+    SwitchLink { link: version(harness), ends: vec![vec![Offset(5)]] }
 }
 
 fn other() -> SourceTopic {
@@ -68,13 +63,12 @@ fn other() -> SourceTopic {
     SourceTopic { name, source_id: TopicId(Uuid::from_u128(79)), ..orders(1, &[]) }
 }
 
-fn stop(harness: &mut Harness, leader: Option<i32>) -> bool {
-    let leader = leader.map(|epoch| (PartitionIndex(0), LeaderEpoch(epoch)));
-    harness.call(StopLinkedTopic { topic: ID, reason: "broken".into(), leader })
+fn stop(harness: &mut Harness) -> bool {
+    harness.call(StopLinkedTopic { topic: ID, reason: "broken".into() })
 }
 
-fn go(harness: &mut Harness, to: LinkState) -> Result<(), ApiError> {
-    let request = change(harness, to);
+fn switch(harness: &mut Harness) -> Result<(), ApiError> {
+    let request = switch_request(harness);
     harness.call(request)
 }
 
@@ -83,14 +77,10 @@ fn delete(harness: &mut Harness) -> Result<DeletedTopic, ApiError> {
 }
 
 #[test]
-fn a_link_stays_with_its_source_and_keeps_its_feature_enabled() {
+fn a_link_stays_with_its_source() {
     let mut harness = with_link();
     assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::DuplicateResource);
     assert_eq!(code(harness.call(put("others", false))), ErrorCode::InvalidRequest);
-    assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);
-    harness.call(FinishLink { link: version(&harness) }).expect("finished");
-    set_level(&mut harness, 0).expect("disabled");
-    assert_eq!(code(harness.call(put("theirs", true))), ErrorCode::InvalidRequest);
 }
 
 #[test]
@@ -132,93 +122,56 @@ fn a_copy_accepts_no_local_changes_and_may_be_deleted_once_its_source_is_recreat
     assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
     copy(&mut harness, SourceTopic { source_id: TopicId(Uuid::from_u128(99)), ..orders(1, &[]) });
     assert!(linked(&harness).stopped.is_some());
-    assert_eq!(code(go(&mut harness, LinkState::Switched)), ErrorCode::InvalidRequest);
+    assert_eq!(code(switch(&mut harness)), ErrorCode::InvalidRequest);
     delete(&mut harness).expect("deleted");
     assert_eq!(harness.controller.image().links().topic(ID), None);
 }
 
 #[test]
-fn a_change_of_direction_starts_a_leader_epoch_and_a_switch_back_shifts_the_epochs() {
+fn a_switch_starts_a_leader_epoch_and_stores_its_offsets_once() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
     let epoch = |harness: &Harness| harness.partition("orders", 0).leader_epoch;
     let raise = RaiseLeaderEpochs { partitions: vec![((ID, PartitionIndex(0)), LeaderEpoch(6))] };
     harness.call(raise.clone()).expect("raised");
     harness.call(raise).expect("a repetition changes nothing");
-    assert_eq!(code(go(&mut harness, LinkState::SwitchingBack)), ErrorCode::InvalidRequest);
-    go(&mut harness, LinkState::Joined).expect("joined");
-    go(&mut harness, LinkState::Switching).expect("switching");
     assert_eq!(epoch(&harness), LeaderEpoch(7));
-    go(&mut harness, LinkState::Switched).expect("switched");
+    switch(&mut harness).expect("switched");
+    assert_eq!(code(switch(&mut harness)), ErrorCode::InvalidRequest);
     assert_eq!(epoch(&harness), LeaderEpoch(8));
-    go(&mut harness, LinkState::SwitchingBack).expect("switching back");
-    go(&mut harness, LinkState::Joined).expect("joined");
-    assert_eq!((epoch(&harness), linked(&harness).epoch_shift), (LeaderEpoch(9), 9));
-}
-
-#[test]
-fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
-    let mut harness = with_link();
-    copy(&mut harness, orders(1, &[]));
-    go(&mut harness, LinkState::Joined).expect("joined");
-    go(&mut harness, LinkState::Switching).expect("switching");
-    let late = change(&harness, LinkState::Switched);
-    go(&mut harness, LinkState::Joined).expect("given up");
-    go(&mut harness, LinkState::Switching).expect("switching again");
-    assert_eq!(code(harness.call(late)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(linked(&harness).state, LinkState::Switched);
+    assert_eq!(linked(&harness).switch_offsets, [Offset(5)]);
 }
 
 #[test]
 fn a_change_fails_if_the_link_has_gained_a_topic_since_its_checks() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
-    let (join, finish) =
-        (change(&harness, LinkState::Joined), FinishLink { link: version(&harness) });
+    let switch = switch_request(&harness);
+    let finish = FinishLink { link: version(&harness) };
     copy(&mut harness, other());
-    assert_eq!(code(harness.call(join)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(code(harness.call(switch)), ErrorCode::InvalidUpdateVersion);
     assert_eq!(code(harness.call(finish)), ErrorCode::InvalidUpdateVersion);
 }
 
 #[test]
-fn all_topics_share_the_state_and_none_is_added_after_a_hold_has_begun() {
+fn a_switch_fails_if_a_topic_has_gained_a_partition_since_its_checks() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
-    for state in [LinkState::Joined, LinkState::Switching] {
-        go(&mut harness, state).expect("changed");
-    }
+    let switch = switch_request(&harness);
+    copy(&mut harness, orders(2, &[]));
+    assert_eq!(code(harness.call(switch)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(linked(&harness).state, LinkState::Copying);
+}
+
+#[test]
+fn a_switched_link_neither_gains_nor_stops_nor_loses_a_topic() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    switch(&mut harness).expect("switched");
     copy(&mut harness, other());
     assert_eq!(version(&harness).topics.len(), 1);
-    go(&mut harness, LinkState::Joined).expect("released");
-    copy(&mut harness, other());
-    let states = harness.controller.image().links().topics_of("old").map(|(_, it)| it.state);
-    assert_eq!(Vec::from_iter(states), [LinkState::Joined; 2]);
-}
-
-#[test]
-fn a_joined_link_keeps_its_last_topic_and_its_groups() {
-    let mut harness = with_link();
-    copy(&mut harness, orders(1, &[]));
-    go(&mut harness, LinkState::Joined).expect("joined");
-    assert!(stop(&mut harness, None));
-    assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
-    let mut update = put("theirs", false);
-    Arc::make_mut(&mut update.spec).exclude_groups.push("readers".into());
-    assert_eq!(code(harness.call(update.clone())), ErrorCode::InvalidRequest);
-    go(&mut harness, LinkState::Copying).expect("left");
-    harness.call(update).expect("updated");
-    delete(&mut harness).expect("deleted");
-}
-
-#[test]
-fn only_the_current_leader_stops_copying_back_and_the_link_then_stays_switched() {
-    let mut harness = with_link();
-    copy(&mut harness, orders(1, &[]));
-    go(&mut harness, LinkState::Switched).expect("switched");
-    assert_eq!(
-        [None, Some(0), Some(1)].map(|leader| stop(&mut harness, leader)),
-        [false, false, true]
-    );
-    assert_eq!(code(go(&mut harness, LinkState::SwitchingBack)), ErrorCode::InvalidRequest);
+    assert!(!stop(&mut harness));
     assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
 }
 
@@ -238,9 +191,7 @@ fn the_epoch_of_the_schemas_jumps_only_if_their_link_is_finished_without_a_switc
         let name = TopicName::new(TopicName::SCHEMAS).expect("a valid topic name");
         copy(&mut harness, SourceTopic { name, ..orders(1, &[]) });
         if is_switched {
-            for state in [LinkState::Joined, LinkState::Switching, LinkState::Switched] {
-                go(&mut harness, state).expect("a legal change");
-            }
+            switch(&mut harness).expect("switched");
         }
         harness.call(FinishLink { link: version(&harness) }).expect("finished");
         assert_eq!(harness.partition(TopicName::SCHEMAS, 0).epoch_jumps(), i32::from(!is_switched));

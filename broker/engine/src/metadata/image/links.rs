@@ -39,12 +39,6 @@ impl Links {
         self.topics_of(link).next().map_or(LinkState::Copying, |(_, topic)| topic.state)
     }
 
-    /// Returns the link that is beyond the state `copying`, with its state. There is at most one.
-    pub fn moved(&self) -> Option<(&Arc<str>, LinkState)> {
-        let topic = self.topics.values().find(|topic| topic.state != LinkState::Copying)?;
-        Some((&topic.link, topic.state))
-    }
-
     /// Returns the link and the state of a topic, or `None` for an ordinary topic.
     pub fn topic(&self, id: TopicId) -> Option<&LinkedTopic> {
         self.topics.get(&id)

@@ -22,7 +22,6 @@ use raft::RaftHost;
 use crate::access::audit::Interface;
 use crate::api::peer::EndpointType;
 use crate::api::prelude::*;
-use crate::api::relay::narrow_versions;
 
 /// The maximum length of the name or version of a client's software.
 const SOFTWARE_LENGTH_MAX: usize = 128;
@@ -67,7 +66,6 @@ impl Api for ApiVersionsRequest {
         if call.version() < LEVEL_ZERO_SINCE {
             response.supported_features.retain(|feature| feature.min_version > 0);
         }
-        narrow_versions(call.broker, call.peer, &mut response);
         Stage::Ready(response)
     }
 }

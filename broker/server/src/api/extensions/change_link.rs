@@ -1,4 +1,4 @@
-//! ChangeLink: joins, leaves, switches or finishes a link.
+//! ChangeLink: switches or finishes a link.
 
 use protocol::link::{LinkChange, LinkCheck};
 

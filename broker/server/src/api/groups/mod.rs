@@ -32,25 +32,25 @@ use protocol::{ErrorCode, StrBytes, messages};
 
 use super::call::{Call, Stage};
 use super::convert::wire;
-use super::pipeline::{Row, relayed, row};
+use super::pipeline::{Row, row};
 use crate::coordinators::groups::in_turn;
 
 pub(super) const APIS: &[Row] = &[
-    relayed::<messages::ConsumerGroupDescribeRequest>(),
-    relayed::<messages::ConsumerGroupHeartbeatRequest>(),
-    relayed::<messages::DeleteGroupsRequest>(),
-    relayed::<messages::DescribeGroupsRequest>(),
+    row::<messages::ConsumerGroupDescribeRequest>(),
+    row::<messages::ConsumerGroupHeartbeatRequest>(),
+    row::<messages::DeleteGroupsRequest>(),
+    row::<messages::DescribeGroupsRequest>(),
     row::<messages::FindCoordinatorRequest>(),
-    relayed::<messages::HeartbeatRequest>(),
-    relayed::<messages::JoinGroupRequest>(),
-    relayed::<messages::LeaveGroupRequest>(),
+    row::<messages::HeartbeatRequest>(),
+    row::<messages::JoinGroupRequest>(),
+    row::<messages::LeaveGroupRequest>(),
     row::<messages::ListGroupsRequest>(),
-    relayed::<messages::OffsetCommitRequest>(),
-    relayed::<messages::OffsetDeleteRequest>(),
-    relayed::<messages::OffsetFetchRequest>(),
-    relayed::<messages::StreamsGroupDescribeRequest>(),
-    relayed::<messages::StreamsGroupHeartbeatRequest>(),
-    relayed::<messages::SyncGroupRequest>(),
+    row::<messages::OffsetCommitRequest>(),
+    row::<messages::OffsetDeleteRequest>(),
+    row::<messages::OffsetFetchRequest>(),
+    row::<messages::StreamsGroupDescribeRequest>(),
+    row::<messages::StreamsGroupHeartbeatRequest>(),
+    row::<messages::SyncGroupRequest>(),
 ];
 
 /// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.

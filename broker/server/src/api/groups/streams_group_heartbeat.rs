@@ -126,7 +126,6 @@ async fn create(
             Operation::Create,
         );
         allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
-        broker.check_new_topic(&topic.name)?;
         Meter::admit_mutations(meter, topic.partitions.unsigned_abs() as usize, true)?;
         let configs = topic
             .topic_configs

@@ -13,15 +13,15 @@ mod writer;
 
 use protocol::{Isolation, messages};
 
-use super::pipeline::{Row, relayed, row};
+use super::pipeline::{Row, row};
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::DeleteRecordsRequest>(),
     row::<messages::DescribeProducersRequest>(),
     row::<messages::FetchRequest>(),
-    relayed::<messages::ListOffsetsRequest>(),
+    row::<messages::ListOffsetsRequest>(),
     row::<messages::OffsetForLeaderEpochRequest>(),
-    relayed::<messages::ProduceRequest>(),
+    row::<messages::ProduceRequest>(),
 ];
 
 /// Decodes an isolation level. An unknown one counts as the stricter level.

@@ -35,10 +35,9 @@ impl Api for OffsetForLeaderEpochRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetForLeaderEpochResponse> {
-        let is_consumer = request.replica_id.0 < 0;
         let topics = request.topics.into_iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|wanted| {
-                match end_of(call.broker, &topic.topic, wanted, is_consumer) {
+                match end_of(call.broker, &topic.topic, wanted) {
                     Ok(end) => result(wanted.partition, ErrorCode::None, end),
                     Err(code) => result(wanted.partition, code, None),
                 }
@@ -58,21 +57,13 @@ fn end_of(
     broker: &Broker,
     topic: &str,
     wanted: &OffsetForLeaderPartition,
-    is_consumer: bool,
 ) -> Result<EpochEnd, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition);
     let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
     let partition = hosted.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
-    let end = partition.end_of_epoch(LeaderEpoch(wanted.leader_epoch));
-    // A consumer would take the end of a copy that is behind for a truncation, and read records twice. Before a link is joined, its
-    // copies must stay readable even if the source is gone.
-    let is_behind = is_consumer
-        && partition.may_lack_read_records()
-        && end.is_some_and(|(_, end)| end == partition.offsets().end)
-        && broker.image().links().topic(hosted.topic_id).is_some_and(|it| it.state.is_forwarded());
-    if is_behind { Err(ErrorCode::LeaderNotAvailable) } else { Ok(end) }
+    Ok(partition.end_of_epoch(LeaderEpoch(wanted.leader_epoch)))
 }
 
 fn result(partition: i32, code: ErrorCode, end: EpochEnd) -> EpochEndOffset {

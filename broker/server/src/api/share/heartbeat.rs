@@ -103,10 +103,8 @@ impl Api for ShareGroupHeartbeatRequest {
 /// Returns the reason to refuse a member that subscribes to the copy of a link.
 fn copy_among_topics(request: &ShareGroupHeartbeatRequest, image: &Image) -> Option<String> {
     let is_copy = |name: &&StrBytes| {
-        // During a switch back, the topic is about to become a copy.
-        let linked = image.topic(name).and_then(|topic| image.links().topic(topic.id));
-        request.member_epoch >= 0
-            && linked.is_some_and(|it| it.state.is_copy() || it.state.is_held())
+        let topic = image.topic(name);
+        request.member_epoch >= 0 && topic.is_some_and(|topic| image.links().is_copy(topic.id))
     };
     let name = request.subscribed_topic_names.iter().flatten().find(is_copy)?;
     Some(format!(

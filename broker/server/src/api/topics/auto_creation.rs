@@ -23,9 +23,7 @@ const DEFAULT: i32 = -1;
 
 impl Broker {
     /// Creates missing topics that a client has requested, with the default settings.
-    pub(crate) async fn auto_create(&self, mut names: Vec<TopicName>) {
-        // The client retries, and finds the topic once the source has it and the link has copied it.
-        names.retain(|name| self.check_new_topic(name).is_ok());
+    pub(crate) async fn auto_create(&self, names: Vec<TopicName>) {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
             TopicName::TRANSACTION_STATE => self.transactions_topic(),

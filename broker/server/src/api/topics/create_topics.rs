@@ -68,7 +68,6 @@ impl Api for CreateTopicsRequest {
         Stage::running(async move {
             let validate_only = request.validate_only;
             let topics = request.topics.iter().map(|topic| {
-                broker.check_new_topic(&topic.name)?;
                 let new = new_topic(&broker, topic);
                 let partitions = new.partitions_wanted(broker.config().topics.num_partitions);
                 Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)

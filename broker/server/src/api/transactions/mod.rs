@@ -16,16 +16,16 @@ use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::messages::{self, ProducerId as WireProducerId};
 
-use super::pipeline::{Row, relayed, row};
+use super::pipeline::{Row, row};
 
 pub(super) const APIS: &[Row] = &[
-    relayed::<messages::AddOffsetsToTxnRequest>(),
-    relayed::<messages::AddPartitionsToTxnRequest>(),
+    row::<messages::AddOffsetsToTxnRequest>(),
+    row::<messages::AddPartitionsToTxnRequest>(),
     row::<messages::DescribeTransactionsRequest>(),
-    relayed::<messages::EndTxnRequest>(),
-    relayed::<messages::InitProducerIdRequest>(),
+    row::<messages::EndTxnRequest>(),
+    row::<messages::InitProducerIdRequest>(),
     row::<messages::ListTransactionsRequest>(),
-    relayed::<messages::TxnOffsetCommitRequest>(),
+    row::<messages::TxnOffsetCommitRequest>(),
     row::<messages::WriteTxnMarkersRequest>(),
 ];
 

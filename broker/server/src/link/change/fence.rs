@@ -1,79 +1,78 @@
-//! The fence: ACLs at the source that deny WRITE on switched topics to every user but the link's.
+//! The fence: ACLs at the source that deny WRITE on the topics of a switch to all users.
 //!
-//! A DENY entry overrides all others, so `User:*` would lock out the link too. The fence has one entry for each user that may write.
-//! Each has a marker: the same entry for a user name with a prefix. The markers distinguish the fence from the operator's entries, so that
-//! any broker can remove it later, and so that the link never copies it.
+//! Each entry has a marker: the same entry for a user that does not exist. The markers distinguish
+//! the fence from the operator's entries, so that a failed switch can remove it, and so that the
+//! link never copies it.
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
 
 use client::Error;
 use client::admin::{Acl, AclFilter, Admin, PatternFilter};
-use client::sasl::Login;
 use protocol::ErrorCode;
-use protocol::acl::{Operation, PatternType, Permission, ResourceType};
+use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use protocol::ids::TopicName;
 
-use crate::Broker;
 use crate::link::sources::LinkSource;
 
-/// The prefix of a marker's principal. The fenced principal follows it.
-const MARKER: &str = "User:sapwood-fence/";
+/// The principal of a marker.
+const MARKER: &str = "User:sapwood-fence";
+/// The principal that stands for all users.
+const ALL_USERS: &str = "User:*";
 
-/// Denies WRITE on these topics to the users that have it.
+/// Denies WRITE on these topics. Super users are not affected.
 pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
-    let failed = |why: &dyn Display| format!("cannot fence the source: {why}");
-    let own = match &source.cluster.options().connection.login {
-        Some(Login::Plain(user) | Login::Scram(_, user)) if !user.is_token => {
-            format!("User:{}", user.name)
-        }
-        _ => return Err(failed(&"the link must authenticate with a user name and a password")),
-    };
+    let failed = |why: String| format!("cannot fence the source: {why}");
     let admin = Admin::new(source.cluster.clone());
-    let all = topic_acls(&admin).await.map_err(|error| failed(&error))?;
-    let denials = plan(&all, topics, &own).map_err(|why| failed(&why))?;
+    let all = topic_acls(&admin).await.map_err(|error| failed(error.to_string()))?;
+    let unfenced = plan(&all, topics).map_err(failed)?;
     // The markers come first, so that an entry is never seen without its marker.
-    for acls in [denials.iter().map(marker).collect(), denials] {
+    for principal in [MARKER, ALL_USERS] {
+        let acls = Vec::from_iter(unfenced.iter().map(|topic| denial(topic, principal)));
         let created = admin.create_acls(&acls).await;
         let created = created.and_then(|each| each.into_iter().collect::<Result<(), Error>>());
-        created.map_err(|error| failed(&error))?;
+        created.map_err(|error| failed(error.to_string()))?;
     }
     Ok(())
 }
 
-/// Removes the fence from these topics, if they have one. Until that has succeeded, a background task tries again.
-pub(in crate::link) async fn remove(
-    broker: &Broker,
+/// Removes the fence from these topics, if they have one.
+pub(super) async fn remove(
     source: &LinkSource,
     topics: &BTreeSet<TopicName>,
 ) -> Result<(), String> {
-    broker.links.switching.stale_fences.lock().extend(topics.iter().cloned());
-    let failed = |error: Error| format!("cannot remove the fence at the source: {error}");
+    let failed = |error: Error| {
+        format!(
+            "cannot remove the fence at the source: {error}. Switch again, or delete the ACLs there \
+             that deny writes to {MARKER} and to {ALL_USERS}"
+        )
+    };
     let admin = Admin::new(source.cluster.clone());
     let cannot_be_fenced = [ErrorCode::SecurityDisabled, ErrorCode::ClusterAuthorizationFailed];
     let all = match topic_acls(&admin).await {
         Err(error) if error.code().is_some_and(|code| cannot_be_fenced.contains(&code)) => {
-            Vec::new()
+            return Ok(());
         }
         all => all.map_err(failed)?,
     };
-    let ours = all.iter().filter(|acl| topics.contains(acl.name.as_str()));
-    let denials: Vec<Acl> = ours.filter_map(marked).collect();
-    let markers: Vec<Acl> = denials.iter().map(marker).collect();
-    for acls in [denials, markers] {
-        let filters: Vec<AclFilter> = acls.into_iter().map(exactly).collect();
-        if !filters.is_empty() {
-            admin.delete_acls(&filters).await.map_err(failed)?;
-        }
+    let mut fenced = fenced_topics(&all);
+    fenced.retain(|name| topics.contains(name.as_str()));
+    if fenced.is_empty() {
+        return Ok(());
     }
-    broker.links.switching.stale_fences.lock().retain(|topic| !topics.contains(topic));
+    for principal in [ALL_USERS, MARKER] {
+        let filters = Vec::from_iter(fenced.iter().map(|topic| exactly(denial(topic, principal))));
+        admin.delete_acls(&filters).await.map_err(failed)?;
+    }
     Ok(())
 }
 
 /// Removes the entries of fences from the ACLs of a source.
 pub(in crate::link) fn leave_out(acls: &mut Vec<Acl>) {
-    let denials: BTreeSet<Acl> = acls.iter().filter_map(marked).collect();
-    acls.retain(|acl| !acl.principal.starts_with(MARKER) && !denials.contains(acl));
+    let fenced = fenced_topics(acls);
+    acls.retain(|acl| {
+        let is_fence = fenced.contains(&acl.name) && *acl == denial(&acl.name, ALL_USERS);
+        !is_fence && acl.principal != MARKER
+    });
 }
 
 async fn topic_acls(admin: &Admin) -> Result<Vec<Acl>, Error> {
@@ -82,52 +81,43 @@ async fn topic_acls(admin: &Admin) -> Result<Vec<Acl>, Error> {
         .await
 }
 
-/// Returns the entries that a fence adds to `all`.
-fn plan(all: &[Acl], topics: &BTreeSet<TopicName>, own: &str) -> Result<Vec<Acl>, String> {
-    let allows_writing = |acl: &&Acl| {
-        acl.permission == Permission::Allow
-            && matches!(acl.operation, Operation::Write | Operation::All)
-    };
-    let (mut denials, mut unrestricted) = (BTreeSet::new(), topics.clone());
-    for acl in all.iter().filter(allows_writing) {
-        let applies = |topic: &&TopicName| match acl.pattern == PatternType::Literal {
-            true => acl.name == "*" || ***topic == *acl.name,
-            false => topic.starts_with(&acl.name),
+/// Returns the topics that need a fence. `all` has the source's entries for topics.
+fn plan<'a>(all: &[Acl], topics: &'a BTreeSet<TopicName>) -> Result<Vec<&'a TopicName>, String> {
+    let mut unfenced = Vec::new();
+    for topic in topics {
+        let applies = |acl: &Acl| match acl.pattern {
+            PatternType::Literal => acl.name == ANY || acl.name == topic.as_str(),
+            PatternType::Prefixed => topic.starts_with(&acl.name),
         };
-        for topic in topics.iter().filter(applies) {
-            unrestricted.remove(topic);
-            if acl.principal == "User:*" {
-                return Err(format!(
-                    "an ACL allows all users to write to topic {topic}; remove it first"
-                ));
-            }
-            denials.insert(Acl {
-                name: topic.to_string(),
-                pattern: PatternType::Literal,
-                host: "*".into(),
-                operation: Operation::Write,
-                permission: Permission::Deny,
-                ..acl.clone()
-            });
+        // With allow.everyone.if.no.acl.found, the first entry of a topic also denies all reads.
+        if !all.iter().any(applies) {
+            return Err(format!(
+                "topic {topic} has no ACLs, so a fence could lock out its readers"
+            ));
+        }
+        if !all.contains(&denial(topic, ALL_USERS)) {
+            unfenced.push(topic);
         }
     }
-    if let Some(topic) = unrestricted.first() {
-        return Err(format!("no ACL names the users that may write to topic {topic}"));
-    }
-    denials.retain(|denial| denial.principal != own);
-    for existing in all {
-        denials.remove(existing);
-    }
-    Ok(denials.into_iter().collect())
+    Ok(unfenced)
 }
 
-fn marker(denial: &Acl) -> Acl {
-    Acl { principal: format!("{MARKER}{}", denial.principal), ..denial.clone() }
+/// Returns the names of the topics that have a marker.
+fn fenced_topics(acls: &[Acl]) -> BTreeSet<String> {
+    let markers = acls.iter().filter(|acl| acl.principal == MARKER);
+    markers.map(|marker| marker.name.clone()).collect()
 }
 
-/// Returns the entry that a marker stands for.
-fn marked(marker: &Acl) -> Option<Acl> {
-    Some(Acl { principal: marker.principal.strip_prefix(MARKER)?.into(), ..marker.clone() })
+fn denial(topic: &str, principal: &str) -> Acl {
+    Acl {
+        resource: ResourceType::Topic,
+        name: topic.into(),
+        pattern: PatternType::Literal,
+        principal: principal.into(),
+        host: ANY.into(),
+        operation: Operation::Write,
+        permission: Permission::Deny,
+    }
 }
 
 fn exactly(acl: Acl) -> AclFilter {
@@ -146,39 +136,26 @@ fn exactly(acl: Acl) -> AclFilter {
 mod tests {
     use super::*;
 
-    fn write(permission: Permission, user: &str, name: &str) -> Acl {
-        Acl {
-            resource: ResourceType::Topic,
-            name: name.into(),
-            pattern: PatternType::Literal,
-            principal: format!("User:{user}"),
-            host: "*".into(),
-            operation: Operation::Write,
-            permission,
-        }
-    }
-
-    fn logs() -> BTreeSet<TopicName> {
-        BTreeSet::from([TopicName::new("logs").expect("a valid name")])
+    fn topics(names: &[&str]) -> BTreeSet<TopicName> {
+        names.iter().map(|name| TopicName::new(name).expect("a valid name")).collect()
     }
 
     #[test]
-    fn a_fence_spares_the_link_and_is_told_from_the_operators_own_entries() {
-        let mut operators =
-            ["ada", "bob", "link"].map(|user| write(Permission::Allow, user, "*")).to_vec();
-        operators.push(write(Permission::Allow, "eve", "other"));
-        operators.push(write(Permission::Deny, "bob", "logs"));
-        let fence = plan(&operators, &logs(), "User:link").expect("no wildcard user");
-        assert_eq!(fence, [write(Permission::Deny, "ada", "logs")]);
+    fn a_fence_is_told_from_the_operators_own_entries() {
+        let allowed = Acl { permission: Permission::Allow, ..denial(ANY, "User:ada") };
+        let operators = vec![allowed, denial("closed", ALL_USERS), denial("logs", "User:bob")];
+        let topics = topics(&["closed", "logs"]);
+        let unfenced = plan(&operators, &topics).expect("both topics have ACLs");
+        assert_eq!(Vec::from_iter(unfenced.iter().map(|name| name.as_str())), ["logs"]);
 
-        let mut all = [operators.clone(), fence.iter().map(marker).collect(), fence].concat();
+        let mut all = operators.clone();
+        all.extend([denial("logs", MARKER), denial("logs", ALL_USERS)]);
         leave_out(&mut all);
         assert_eq!(all, operators);
     }
 
     #[test]
-    fn a_topic_that_all_users_may_write_to_cannot_be_fenced() {
-        assert!(plan(&[write(Permission::Allow, "*", "logs")], &logs(), "User:link").is_err());
-        assert!(plan(&[], &logs(), "User:link").is_err());
+    fn a_topic_without_acls_cannot_be_fenced() {
+        assert!(plan(&[denial("other", "User:ada")], &topics(&["logs"])).is_err());
     }
 }

@@ -33,24 +33,8 @@ pub(in crate::link) async fn link_groups(
     Ok(listed.filter(|it| !it.is_share()).map(|it| it.group).collect())
 }
 
-/// Returns the link's groups that have members. Share groups are left out, because their requests are never forwarded.
-pub(in crate::link) async fn active_groups(
-    admin: &Admin,
-    source: &LinkSource,
-) -> Result<Vec<GroupDescription>, Error> {
-    described_groups(admin, source, |it| !it.is_share()).await
-}
-
-/// Returns the link's groups whose members a switch can move.
-pub(in crate::link) async fn movable_groups(
-    admin: &Admin,
-    source: &LinkSource,
-) -> Result<Vec<GroupDescription>, Error> {
-    described_groups(admin, source, |it| !it.is_share() && !it.is_streams()).await
-}
-
 /// Returns the link's groups that have members, and that `is_wanted` selects.
-pub(in crate::link) async fn described_groups(
+pub(in crate::link) async fn active_groups(
     admin: &Admin,
     source: &LinkSource,
     is_wanted: fn(&ListedGroup) -> bool,

@@ -1,57 +1,50 @@
 //! Observes both clusters for a switch.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use client::Error;
 use client::admin::{Admin, GroupDescription, GroupMember};
 use client::cluster::TopicSelection;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
-use engine::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
+use engine::link::{Check, Observation, Obstacle, SourceEnd};
 use protocol::Isolation;
 use protocol::extension::REGISTRY_GROUP;
 use protocol::ids::{Offset, TopicName, TopicPartition};
-use protocol::link::CoordinateSwitch;
+use protocol::link::{CoordinateSwitch, Progress};
 
-use super::groups::{movable_groups, transactions};
+use super::groups::{active_groups, transactions};
 use super::scope::Scope;
-use crate::link::switching::RELAY_PREFIX;
 
 /// Kafka's names for the states of a transaction whose markers have not all been written.
 const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 
+/// The protocol types of the groups that read topics, unlike those of Kafka Connect or a registry.
+const READING: [&str; 3] = ["consumer", "share", "streams"];
+
 impl Scope {
     /// Observes the clients, then the logs at the source, then the logs here. A transaction that has ended in the first step therefore
     /// has its markers in the second.
-    pub(super) async fn observe(
-        &self,
-        direction: Direction,
-        drains: bool,
-    ) -> Result<Observation, String> {
-        if drains {
-            self.progress(true).await?;
-        }
+    pub(super) async fn observe(&self) -> Result<Observation, String> {
         let text = |error: Error| error.to_string();
-        let mut seen = Box::pin(self.clients(direction)).await.map_err(text)?;
-        let partitions = self.partitions();
-        let ends = Box::pin(self.source_ends(&partitions)).await?;
-        let mut progress = self.progress(drains).await?;
-        for (of, end) in partitions.iter().zip(ends) {
-            let here =
-                progress.remove(of).ok_or_else(|| format!("partition {of} has no leader"))?;
-            seen.partitions.push((here, end));
+        let members = Box::pin(self.members_at_source()).await.map_err(text)?;
+        let open_transactions = Box::pin(self.open_transactions()).await.map_err(text)?;
+        let names = self.partitions();
+        let ends = Box::pin(self.source_ends(&names)).await?;
+        let mut progress = self.progress().await?;
+        let mut partitions = Vec::new();
+        for (name, end) in names.iter().zip(ends) {
+            let here = progress.remove(name);
+            let here = here.ok_or_else(|| format!("partition {name} has no leader"))?;
+            partitions.push((here, end));
         }
-        Ok(seen)
+        Ok(Observation { partitions, members, open_transactions })
     }
 
-    /// Asks every broker for the partitions that it leads. Any of them may have forwarded a request.
-    pub(super) async fn progress(
-        &self,
-        drains: bool,
-    ) -> Result<BTreeMap<TopicPartition, Progress>, String> {
+    /// Asks every broker for the partitions that it leads.
+    async fn progress(&self) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
-        let request = CoordinateSwitch::Report { topics: self.version.topics.clone(), drains };
-        let replies = self.call_all(&request).await?;
+        let request = CoordinateSwitch::Report(self.version.topics.clone());
+        let replies = self.call_active(&request).await?;
         let mut all = BTreeMap::new();
         for (id, reported) in replies {
             for progress in reported {
@@ -104,49 +97,35 @@ impl Scope {
         partitions.iter().map(end).collect()
     }
 
-    async fn clients(&self, direction: Direction) -> Result<Observation, Error> {
-        let mut seen = Observation::default();
-        let (handing_over, taking_over) = self.sides(direction);
-        if self.transition.moves_coordinators() {
-            let mut groups = movable_groups(taking_over, &self.source).await?;
-            groups.retain(|group| self.is_affected(group));
-            seen.occupied_groups = groups.into_iter().map(|it| it.group).collect();
-        }
-        if direction == Direction::Forward {
-            seen.direct_members = self.direct_members().await?;
-        }
-        let (names, now) = (self.names(), self.broker.date());
-        // Every transactional id moves back, and the source could mistake an EndTxn for a retry of its own last one.
-        let all_move = direction == Direction::Back;
-        for (id, open) in transactions(handing_over, OPEN).await? {
+    /// Returns the transactional ids whose open transactions at the source may concern the link.
+    async fn open_transactions(&self) -> Result<Vec<String>, Error> {
+        let mut ids = Vec::new();
+        for (id, open) in transactions(&self.there, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
-            let mut topics = open.partitions.iter().map(|of| &of.topic);
-            if all_move
-                || topics.clone().all(|it| it.is_internal())
-                || topics.any(|it| names.contains(it))
-            {
-                let age = open.started.map_or(0, |at| now.get().saturating_sub(at.get()));
-                seen.open_transactions
-                    .push((id, Duration::from_millis(age.try_into().unwrap_or(0))));
+            let has_only_offsets = open.partitions.iter().all(|of| of.topic.is_internal());
+            if has_only_offsets || open.partitions.iter().any(|of| self.has_topic(&of.topic)) {
+                ids.push(id);
             }
         }
-        Ok(seen)
+        Ok(ids)
     }
 
-    /// Returns the members that read the link's topics at the source.
-    pub(in crate::link) async fn direct_members(&self) -> Result<Vec<DirectMember>, Error> {
-        let mut found = Vec::new();
-        for group in movable_groups(&self.there, &self.source).await? {
-            if self.is_affected(&group) || self.is_rival_registry(&group) {
-                let direct = group.members.into_iter().filter(|member| !is_relayed(member));
-                found.extend(direct.map(|GroupMember { client_id, host, .. }| DirectMember {
-                    group: group.group.clone(),
-                    client_id,
-                    host,
-                }));
+    /// Returns the obstacle that the members are who read the link's topics at the source, if there
+    /// are any.
+    pub(in crate::link) async fn members_at_source(&self) -> Result<Option<Obstacle>, Error> {
+        let mut members = Vec::new();
+        for group in active_groups(&self.there, &self.source, |_| true).await? {
+            if !self.may_read_link(&group) && !self.is_rival_registry(&group) {
+                continue;
+            }
+            for GroupMember { client_id, host, .. } in &group.members {
+                members
+                    .push(format!("client \"{client_id}\" at {host} in group \"{}\"", group.group));
             }
         }
-        Ok(found)
+        let problem = "group members are connected to the source";
+        let remedy = "Stop them, and wait until their groups are empty.";
+        Ok(Obstacle::of(Check::Members, problem, members, remedy))
     }
 
     /// Returns whether a group belongs to another schema registry, which could assign the same ids as ours after the switch.
@@ -156,16 +135,15 @@ impl Scope {
             && self.topics.iter().any(|(topic, _)| *topic.name == *TopicName::SCHEMAS)
     }
 
-    /// Returns whether a group reads one of the topics, or would be split in two when its coordinator moves.
-    fn is_affected(&self, group: &GroupDescription) -> bool {
-        let is_selected = |of: &TopicPartition| self.has_topic(&of.topic);
-        group.members.iter().any(|member| member.assignment.iter().any(is_selected))
-            || (group.members.iter().any(is_relayed) && self.transition.moves_coordinators())
+    /// Returns whether a group with members reads one of the link's topics, or may be about to.
+    pub(in crate::link) fn may_read_link(&self, group: &GroupDescription) -> bool {
+        let mut assigned = group.members.iter().flat_map(|member| &member.assignment).peekable();
+        // A group shows no assignment while it rebalances.
+        if assigned.peek().is_none() {
+            return READING.contains(&group.protocol_type.as_str());
+        }
+        assigned.any(|partition| self.has_topic(&partition.topic))
     }
-}
-
-pub(in crate::link) fn is_relayed(member: &GroupMember) -> bool {
-    member.client_id.starts_with(RELAY_PREFIX)
 }
 
 /// Returns the ends of partitions in either cluster.

@@ -1,230 +1,207 @@
-//! Drives a [`Switch`]: performs its steps, and reports its outcome as checks.
+//! The switch: makes the copies of a link accept records, once the clients of the source have stopped.
+//!
+//! 1. Compare the clusters, and observe them until the source is at rest.
+//! 2. Fence the source, if the operator has asked for that.
+//! 3. Hand over the group offsets.
+//! 4. Confirm that the source has stayed at rest.
+//! 5. Commit: the controller switches all topics in one step, and stores the ends of their logs.
+//!
+//! Before the commit, this cluster only gains what the link would have copied anyway. A switch that
+//! fails, or whose broker stops, can therefore simply be repeated.
 
 use std::time::Duration;
 
-use client::admin::GroupDescription;
-use config::MessageTimestampType;
-use engine::controller::ChangeLinkState;
-use engine::link::{Check, Command, Obstacle, list};
-use engine::switch::{Direction, Event, Observation, Outcome, Plan, Step, Switch};
-use protocol::link::{LinkCheck, LinkState};
-use tokio::time::{sleep, timeout};
-use tracing::info;
+use engine::controller::{LinkVersion, SwitchLink};
+use engine::link::{Check, Command, Observation, Obstacle};
+use protocol::ids::Offset;
+use protocol::link::{CoordinateSwitch, LinkAction, LinkCheck};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{info, warn};
 
 use super::fence;
 use super::scope::Scope;
-use crate::link::survey;
 
+/// The time between two observations.
+const OBSERVE_INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum time to wait for the source to come to rest. It covers the time for which a stopped
+/// producer is still reported.
+const REST_WAIT_MAX: Duration = Duration::from_secs(10);
+/// The time limit for all steps before the commit. The command line waits longer, so a switch never
+/// takes effect long after its operator has given up on it.
+const PREPARE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time that the brokers of the source get to apply new ACLs.
 const FENCE_DELAY: Duration = Duration::from_secs(1);
-/// The time limit for removing the members from their old coordinators.
-const CLEAN_UP_MAX: Duration = Duration::from_secs(10);
+/// The maximum time to wait until all brokers have seen the commit.
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
+const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
-struct Driver {
+/// A switch in progress. Each step fails with the obstacles that it has found.
+struct Switch {
     scope: Scope,
-    direction: Direction,
-    latest: Observation,
-    /// The groups whose members were handed over.
-    groups: Vec<GroupDescription>,
-    has_fenced: bool,
-    /// True while a commit has been sent, and its outcome is unknown.
-    is_committing: bool,
+    /// True while the source may have a fence that a failure must remove.
+    has_fence: bool,
 }
 
-/// Runs a switch to its end.
-pub(super) async fn run(mut scope: Scope, direction: Direction) -> Vec<LinkCheck> {
-    let differences = Box::pin(scope.compare()).await;
-    if differences.iter().any(|it| matches!(it.check, Check::Clusters | Check::Topics)) {
-        // The logs cannot be observed, so the other conditions are unknown.
-        let checks = Command::Change(scope.change.action).judge(false, &differences);
-        return checks.into_iter().filter(|check| !check.passed).collect();
-    }
-    // If the clusters differ, the other checks still run, so that the operator sees all obstacles.
-    let (clock, is_dry_run) =
-        (scope.broker.platform.clock, scope.change.dry_run || !differences.is_empty());
-    let plan = Plan { direction, is_dry_run, is_fenced: scope.change.fence };
-    let mut driver = Driver::new(scope, direction);
-    let image = driver.scope.broker.image();
-    if !is_dry_run && image.brokers().active().count() < image.brokers().len() {
-        // A broker that has just been fenced notices it a heartbeat later, and only then stops forwarding.
-        sleep(2 * driver.scope.broker.config().node.broker_heartbeat_interval).await;
-    }
-    let (mut switch, mut step) = Switch::start(plan, clock.instant());
-    loop {
-        if let Step::Finish(outcome) = &step {
-            let (link, topics) = (driver.scope.change.link.as_str(), driver.scope.topics.len());
-            if !is_dry_run {
-                info!(link, topics, ?direction, ?outcome, "a switch has ended");
-            }
-            if *outcome == Outcome::Switched {
-                Box::pin(driver.clean_up()).await;
-            }
-            return driver.checks(differences, outcome);
+/// Runs a switch to its end, and returns its checks.
+pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
+    let mut switch = Switch { scope, has_fence: false };
+    let mut obstacles = Box::pin(switch.run()).await.err().unwrap_or_default();
+    let Scope { change, source, .. } = &switch.scope;
+    if !obstacles.is_empty() && switch.has_fence {
+        let removed = Box::pin(fence::remove(source, &switch.scope.names())).await;
+        if let Err(why) = removed {
+            obstacles.extend(failure(why));
         }
-        let limit = switch.step_timeout(clock.instant());
-        let performed = timeout(limit, Box::pin(driver.perform(&step))).await;
-        let timed_out =
-            |_| Err(format!("a cluster did not respond within {} ms", limit.as_millis()));
-        let event = performed.unwrap_or_else(timed_out).unwrap_or_else(Event::Failed);
-        step = switch.handle(clock.instant(), event);
     }
+    if !change.dry_run {
+        info!(link = change.link.as_str(), ?obstacles, "a switch has ended");
+    }
+    let mut checks = Command::Change(LinkAction::Switch).judge(false, &obstacles);
+    // An obstacle that the table does not expect must not turn a failure into a success.
+    assert_eq!(checks.iter().all(|check| check.passed), obstacles.is_empty(), "{obstacles:?}");
+    if obstacles.iter().any(prevents_observation) {
+        // The other conditions are unknown.
+        checks.retain(|check| !check.passed);
+    }
+    checks
 }
 
-impl Driver {
-    fn new(scope: Scope, direction: Direction) -> Self {
-        Self {
-            scope,
-            direction,
-            latest: Observation::default(),
-            groups: Vec::new(),
-            has_fenced: false,
-            is_committing: false,
+impl Switch {
+    async fn run(&mut self) -> Result<(), Vec<Obstacle>> {
+        let prepared = timeout(PREPARE_TIMEOUT, Box::pin(self.prepare())).await;
+        let Ok(prepared) = prepared else {
+            let seconds = PREPARE_TIMEOUT.as_secs();
+            return Err(failure(format!("the checks have not ended within {seconds} s")));
+        };
+        let seen = prepared?;
+        if self.scope.change.dry_run {
+            return Ok(());
         }
-    }
-
-    async fn perform(&mut self, step: &Step) -> Result<Event, String> {
-        match step {
-            Step::Observe { after, drains } => {
-                sleep(*after).await;
-                if let Some(stopped) =
-                    survey::stopped(&self.scope.change.link, &self.scope.broker.image())
-                {
-                    return Ok(Event::Blocked(vec![stopped]));
-                }
-                self.latest = Box::pin(self.scope.observe(self.direction, *drains)).await?;
-                return Ok(Event::Observed(self.latest.clone()));
-            }
-            Step::Hold => Box::pin(self.hold()).await?,
-            Step::HandOver => {
-                let differences = Box::pin(self.scope.compare_again()).await?;
-                if !differences.is_empty() {
-                    return Ok(Event::Blocked(differences));
-                }
-                let epoch = self.latest.partitions.iter().map(|it| it.0.coordinator_epoch).max();
-                Box::pin(self.scope.hand_over(self.direction, epoch.unwrap_or(-1))).await?;
-                self.groups = Box::pin(self.scope.announce_members(self.direction)).await?;
-            }
-            Step::Commit => self.commit().await?,
-            Step::Release => return Box::pin(self.release()).await,
-            Step::Finish(_) => unreachable!("the switch has ended"),
-        }
-        Ok(Event::Done)
-    }
-
-    /// Holds the requests, unless the link is only copying and rejects them anyway.
-    async fn hold(&mut self) -> Result<(), String> {
-        if let Some(held) = self.scope.transition.hold {
-            self.submit(held).await??;
-            self.scope.rebase(held)?;
-        }
-        // The fence comes second, because only the expiry of a hold removes it if this broker stops.
-        if self.scope.change.fence {
-            let names = self.scope.names();
-            self.scope
-                .broker
-                .links
-                .switching
-                .stale_fences
-                .lock()
-                .retain(|name| !names.contains(name));
-            self.has_fenced = true;
-            fence::add(&self.scope.source, &names).await?;
-            sleep(FENCE_DELAY).await;
-        }
+        self.commit(&seen).await?;
+        self.await_brokers().await;
         Ok(())
     }
 
-    async fn commit(&mut self) -> Result<(), String> {
-        self.is_committing = true;
-        let decided = self.submit(self.target()).await?;
-        self.is_committing = false;
-        decided
+    /// Runs the steps before the commit, and returns the last observation.
+    async fn prepare(&mut self) -> Result<Observation, Vec<Obstacle>> {
+        let mut obstacles = Box::pin(self.scope.compare()).await;
+        if obstacles.iter().any(prevents_observation) {
+            return Err(obstacles);
+        }
+        // If the clusters differ, they are still observed, so that the operator sees all obstacles.
+        let is_dry_run = self.scope.change.dry_run;
+        let wait = if is_dry_run || !obstacles.is_empty() { Duration::ZERO } else { REST_WAIT_MAX };
+        let at_rest = match Box::pin(self.await_rest(wait)).await {
+            Ok(at_rest) if obstacles.is_empty() => at_rest,
+            Ok(_) => return Err(obstacles),
+            Err(more) => {
+                obstacles.extend(more);
+                return Err(obstacles);
+            }
+        };
+        if is_dry_run {
+            return Ok(at_rest);
+        }
+        if self.scope.change.fence {
+            self.has_fence = true;
+            Box::pin(fence::add(&self.scope.source, &self.scope.names())).await.map_err(failure)?;
+            sleep(FENCE_DELAY).await;
+        }
+        require_none(Box::pin(self.scope.compare_again()).await.map_err(failure)?)?;
+        Box::pin(self.scope.hand_over()).await.map_err(failure)?;
+        // A client that has started since the last observation may have made the handover stale.
+        let confirmed = Box::pin(self.scope.observe()).await.map_err(failure)?;
+        require_none(confirmed.obstacles(&at_rest))?;
+        Ok(confirmed)
     }
 
-    /// Removes what the switch has left behind. The topics have moved, so a failure is only reported.
-    async fn clean_up(&mut self) {
-        if self.scope.rebase(self.target()).is_err() {
+    /// Observes the clusters until two observations in a row show no obstacle, or `wait` has passed.
+    async fn await_rest(&self, wait: Duration) -> Result<Observation, Vec<Obstacle>> {
+        let deadline = Instant::now() + wait;
+        let mut earlier = Box::pin(self.scope.observe()).await.map_err(failure)?;
+        loop {
+            sleep(OBSERVE_INTERVAL).await;
+            let seen = Box::pin(self.scope.observe()).await.map_err(failure)?;
+            let obstacles = seen.obstacles(&earlier);
+            if obstacles.is_empty() {
+                return Ok(seen);
+            }
+            if Instant::now() >= deadline {
+                return Err(obstacles);
+            }
+            earlier = seen;
+        }
+    }
+
+    async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<Obstacle>> {
+        let Scope { broker, change, version, .. } = &self.scope;
+        let request = SwitchLink { link: version.clone(), ends: self.ends(seen) };
+        let decided = broker.controller.submit(request).await;
+        // The response may have been lost, or another command may have switched the link meanwhile.
+        if !broker.image().links().state(&change.link).is_copy() {
+            return Ok(());
+        }
+        match decided {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(refusal)) => Err(failure(refusal.message)),
+            Err(error) => {
+                // The commit may still take effect, and the source must then stay fenced.
+                self.has_fence = false;
+                Err(failure(format!(
+                    "the outcome is unknown: {error}. Run `sapwood link describe` to see the state \
+                     of the link"
+                )))
+            }
+        }
+    }
+
+    /// Returns the ends of the partitions, in the order of [`SwitchLink::ends`].
+    fn ends(&self, seen: &Observation) -> Vec<Vec<Offset>> {
+        // An observation has the order of the scope's topics: by name, and then by partition.
+        let mut observed = seen.partitions.iter();
+        let mut by_topic = Vec::new();
+        for (topic, _) in &self.scope.topics {
+            let mut ends = Vec::new();
+            for (here, source) in observed.by_ref().take(topic.partitions.len()) {
+                assert_eq!(here.topic, topic.name);
+                assert_eq!(here.durable, source.high_watermark, "the copy is complete");
+                ends.push(source.high_watermark);
+            }
+            by_topic.push((topic.id, ends));
+        }
+        by_topic.sort_by_key(|(id, _)| *id);
+        by_topic.into_iter().map(|(_, ends)| ends).collect()
+    }
+
+    /// Waits until every active broker has seen the switch. One that has not rejects records with an
+    /// error that clients do not retry, and the operator starts them as soon as the command returns.
+    async fn await_brokers(&self) {
+        let link = self.scope.change.link.as_str();
+        let Ok(LinkVersion { topics, .. }) = LinkVersion::of(link, &self.scope.broker.image())
+        else {
             return;
-        }
-        let removing = Box::pin(self.scope.remove_members(self.direction, &self.groups));
-        let removed = timeout(CLEAN_UP_MAX, removing).await;
-        if let Err(why) = removed.unwrap_or_else(|_| Err("it took too long".into())) {
-            let problem = "the old coordinators keep their members until the sessions expire";
-            self.scope.source.report(format!("{problem}: {why}"));
-        }
-        if self.direction == Direction::Back
-            && let Err(problem) = self.remove_fence().await
-        {
-            self.scope.source.report(problem);
+        };
+        let request = CoordinateSwitch::Report(topics);
+        let confirming = async {
+            while self.scope.call_active(&request).await.is_err() {
+                sleep(PROPAGATION_BACKOFF).await;
+            }
+        };
+        if timeout(PROPAGATION_TIMEOUT, confirming).await.is_err() {
+            warn!(link, "some brokers have not confirmed the switch of a link");
         }
     }
+}
 
-    /// Ends the hold. The request fails if the commit has taken effect, and once it has succeeded, the commit cannot.
-    async fn release(&self) -> Result<Event, String> {
-        let (before, link) = (self.scope.transition.from, self.scope.change.link.as_str());
-        let is_held = self.scope.topics.iter().any(|(_, linked)| linked.state.is_held());
-        let released = if is_held { self.submit(before).await.and_then(|it| it) } else { Ok(()) };
-        if self.is_committing && self.scope.broker.image().links().state(link) == self.target() {
-            return Ok(Event::AlreadyCommitted);
-        }
-        released?;
-        if self.is_committing && !is_held {
-            return Err("the controller did not respond".into());
-        }
-        if self.has_fenced {
-            self.remove_fence().await?;
-        }
-        Ok(Event::Done)
-    }
+/// Returns whether an obstacle makes it impossible to compare the ends of the logs.
+fn prevents_observation(obstacle: &Obstacle) -> bool {
+    matches!(obstacle.check, Check::Clusters | Check::Topics)
+}
 
-    fn target(&self) -> LinkState {
-        self.scope.transition.to.expect("a switch does not end its link")
-    }
+fn require_none(obstacles: Vec<Obstacle>) -> Result<(), Vec<Obstacle>> {
+    if obstacles.is_empty() { Ok(()) } else { Err(obstacles) }
+}
 
-    async fn remove_fence(&self) -> Result<(), String> {
-        fence::remove(&self.scope.broker, &self.scope.source, &self.scope.names()).await
-    }
-
-    /// Returns the controller's decision. The outer error means that there was no response.
-    async fn submit(&self, to: LinkState) -> Result<Result<(), String>, String> {
-        let request = ChangeLinkState { link: self.scope.version.clone(), to };
-        let decided = self.scope.broker.controller.submit(request).await;
-        Ok(decided.map_err(|error| error.to_string())?.map_err(|refusal| refusal.message))
-    }
-
-    fn checks(&self, mut obstacles: Vec<Obstacle>, outcome: &Outcome) -> Vec<LinkCheck> {
-        if let Outcome::Blocked(more) = outcome {
-            obstacles.retain(|obstacle| !more.contains(obstacle));
-            obstacles.extend(more.iter().cloned());
-        }
-        let mut checks = Command::Change(self.scope.change.action).judge(false, &obstacles);
-        // An obstacle that the table does not expect must not turn a failure into a success.
-        assert_eq!(checks.iter().all(|check| check.passed), obstacles.is_empty(), "{obstacles:?}");
-        if self.direction == Direction::Forward {
-            checks.extend(self.irreversible_topics());
-        }
-        checks
-    }
-
-    /// Warns of the topics whose new records cannot be copied back.
-    fn irreversible_topics(&self) -> Option<LinkCheck> {
-        let (broker, image) = (&self.scope.broker, self.scope.broker.image());
-        let mut names = self.scope.names();
-        names.retain(|name| {
-            let stamps = broker.partitions.resolve_topic(&image, name).message_timestamp_type;
-            matches!(stamps, MessageTimestampType::LogAppendTime)
-        });
-        let transactional = self.latest.partitions.iter().filter(|it| it.0.coordinator_epoch >= 0);
-        names.extend(transactional.map(|it| it.0.topic.clone()));
-        let names = list(names.iter().map(ToString::to_string))?;
-        let text = format!(
-            "the link cannot switch back once these topics get records with transactions or LogAppendTime: {names}"
-        );
-        Some(LinkCheck {
-            check: "limits on switching back".into(),
-            passed: true,
-            is_forced: false,
-            text,
-        })
-    }
+fn failure(message: String) -> Vec<Obstacle> {
+    vec![Obstacle::new(Check::Clusters, message, "")]
 }

@@ -1,4 +1,5 @@
-//! Compares the logs of both clusters: their ends, and the last batch that both should have.
+//! Compares the logs of both clusters. Before the switch, the source must have the last batch of each
+//! copy. After it, the source's logs must not grow.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +13,17 @@ use engine::metadata::{Image, LinkedTopic};
 use futures::future::join_all;
 use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
-use protocol::link::{LinkAction, LinkState};
+use protocol::link::LinkAction;
 
 use crate::Broker;
 use crate::link::change::groups::CONCURRENT_MAX;
 use crate::link::change::observe::ends;
-use crate::link::change::scope::{Scope, own_client, partitions_of};
+use crate::link::change::scope::{Scope, partitions_of};
 use crate::link::sources::LinkSource;
 
-/// A partition that both clusters have.
+/// A partition that both clusters have, with its ends.
 struct Pair {
-    of: TopicPartition,
+    partition: TopicPartition,
     here: Offset,
     source: Offset,
     is_stopped: bool,
@@ -30,178 +31,122 @@ struct Pair {
 
 /// Returns the obstacles in the logs of a link that is about to change its state.
 pub(super) async fn compare(scope: &Scope, view: &ClusterView) -> Result<Vec<Obstacle>, Error> {
-    let (state, link) = (scope.transition.from, scope.change.link.as_str());
-    let partitions = shared_partitions(link, &scope.broker.image(), view, |_| true);
-    let pairs = pairs(&scope.here, &scope.there, state, &partitions).await?;
-    let mut found = Box::pin(differences(&scope.here, &scope.there, state, &pairs)).await?;
-    if scope.change.action == LinkAction::Finish && state.is_copy() {
-        let behind = pairs.iter().filter(|it| it.here < it.source);
-        let behind =
-            behind.map(|it| format!("{} (offsets {} to {})", it.of, it.here, it.source.get() - 1));
-        found.extend(Obstacle::of(Check::Logs, "records have not been copied", behind, ""));
+    if !scope.state.is_copy() {
+        return Ok(Vec::from_iter(late_records(&scope.broker, &scope.source, view).await?));
     }
-    if scope.change.action == LinkAction::SwitchBack {
-        found.extend(Box::pin(deleted_at_source(scope, &partitions)).await?);
+    let pairs = pairs(scope, view).await?;
+    let mut found = Vec::from_iter(Box::pin(diverged(scope, &pairs)).await?);
+    // A switch waits for these records instead.
+    if scope.change.action == LinkAction::Finish {
+        let mut behind = Vec::new();
+        for pair in pairs.iter().filter(|pair| pair.here < pair.source) {
+            behind.push(describe_range(&pair.partition, pair.here, pair.source));
+        }
+        found.extend(Obstacle::of(Check::Logs, "records have not been copied", behind, ""));
     }
     Ok(found)
 }
 
-/// Returns the obstacle that the records are which only this cluster still has, unless their retention is over. A copy deletes what its
-/// source has deleted.
-async fn deleted_at_source(
-    scope: &Scope,
-    partitions: &BTreeMap<TopicPartition, bool>,
-) -> Result<Option<Obstacle>, Error> {
-    let (ours, theirs) = (
-        scope.here.extents(partitions.keys()).await?,
-        scope.there.extents(partitions.keys()).await?,
-    );
-    let (broker, cluster, mut lost) = (&scope.broker, scope.here.cluster(), Vec::new());
-    for (of, extent) in &ours {
-        let starts = extent.start.zip(theirs.get(of).and_then(|it| it.start));
-        let Some((first, start)) = starts.filter(|(ours, theirs)| ours < theirs) else { continue };
-        let last = Offset(start.get() - 1);
-        let header = Box::pin(cluster.retrying(|| Peek::batch_header(cluster, of, last))).await?;
-        let age_ms =
-            header.map_or(0, |it| broker.date().get().saturating_sub(it.max_timestamp.get()));
-        // The clusters have different segments, so retention does not delete the same records at the same time.
-        let config = broker.partitions.resolve_topic(&broker.image(), &of.topic);
-        if config.retention_bytes < 0 && !(0..=age_ms).contains(&config.retention_ms) {
-            lost.push(format!("{of} (offsets {first} to {last})"));
-        }
-    }
-    let remedy = "If you do not need them, delete them here too with `sapwood topic trim`.";
-    Ok(Obstacle::of(
-        Check::CopyBack,
-        "the source has deleted records that would be deleted here",
-        lost,
-        remedy,
-    ))
-}
-
-/// Returns the obstacles in the logs of the switched topics that are no longer copied back.
-pub(in crate::link) async fn of_stopped_topics(
+/// Returns the obstacle that the records are which the source has gained since the switch, if any.
+pub(in crate::link) async fn late_records(
     broker: &Broker,
     source: &LinkSource,
     view: &ClusterView,
-) -> Result<Vec<Obstacle>, Error> {
-    let partitions =
-        shared_partitions(&source.spec.name, &broker.image(), view, |it| it.stopped.is_some());
-    if partitions.is_empty() {
-        return Ok(Vec::new());
+) -> Result<Option<Obstacle>, Error> {
+    let image = broker.image();
+    let shared = shared_partitions(&source.spec.name, &image, view);
+    let partitions = Vec::from_iter(shared.keys().cloned());
+    let there = Admin::new(source.cluster.clone());
+    let mut late = Vec::new();
+    for (partition, end) in ends(&there, &partitions, Isolation::ReadUncommitted).await? {
+        let place = usize::try_from(partition.partition.get()).unwrap_or(usize::MAX);
+        let at_switch = shared.get(&partition).and_then(|linked| linked.switch_offsets.get(place));
+        if let Some(at_switch) = at_switch.filter(|at_switch| **at_switch < end) {
+            late.push(describe_range(&partition, *at_switch, end));
+        }
     }
-    let (here, there) = (own_client(broker), Admin::new(source.cluster.clone()));
-    let pairs = pairs(&here, &there, LinkState::Switched, &partitions).await?;
-    differences(&here, &there, LinkState::Switched, &pairs).await
+    let problem = "producers have written to the source since the switch";
+    let remedy = "Move them here, copy these records if you need them, and finish with --force.";
+    Ok(Obstacle::of(Check::Logs, problem, late, remedy))
 }
 
-/// Returns the linked partitions that the source still has, each with true if its topic has stopped.
-fn shared_partitions(
-    link: &str,
-    image: &Image,
+/// Describes the offsets from `first` up to `end`, which is exclusive.
+fn describe_range(partition: &TopicPartition, first: Offset, end: Offset) -> String {
+    format!("{partition} (offsets {first} to {})", end.get() - 1)
+}
+
+/// Returns the linked partitions that the source still has, each with the state of its topic.
+fn shared_partitions<'a>(
+    link: &'a str,
+    image: &'a Image,
     view: &ClusterView,
-    is_wanted: impl Fn(&LinkedTopic) -> bool,
-) -> BTreeMap<TopicPartition, bool> {
-    let shared = linked_topics(link, image).filter(|(topic, linked)| {
-        is_wanted(linked)
-            && view.topics.get(&topic.name).is_some_and(|it| !linked.is_recreated_as(it.id))
-    });
-    let partitions = shared.flat_map(|(topic, linked)| {
-        partitions_of(topic).into_iter().map(move |of| (of, linked.stopped.is_some()))
-    });
-    partitions.filter(|(of, _)| view.partition(of).is_some()).collect()
-}
-
-/// Reads the ends of the copy before those of the original, so that new records cannot make the copy appear longer.
-async fn pairs(
-    here: &Admin,
-    there: &Admin,
-    state: LinkState,
-    partitions: &BTreeMap<TopicPartition, bool>,
-) -> Result<Vec<Pair>, Error> {
-    let names = Vec::from_iter(partitions.keys().cloned());
-    let (copy, original) = if state.is_copy() { (here, there) } else { (there, here) };
-    let copied = ends(copy, &names, Isolation::ReadUncommitted).await?;
-    let written = ends(original, &names, Isolation::ReadUncommitted).await?;
-    let (ours, theirs) = if state.is_copy() { (copied, written) } else { (written, copied) };
-    let pair = |(of, is_stopped): (&TopicPartition, &bool)| {
-        Some(Pair {
-            of: of.clone(),
-            here: *ours.get(of)?,
-            source: *theirs.get(of)?,
-            is_stopped: *is_stopped,
-        })
-    };
-    Ok(partitions.iter().filter_map(pair).collect())
-}
-
-async fn differences(
-    here: &Admin,
-    there: &Admin,
-    state: LinkState,
-    pairs: &[Pair],
-) -> Result<Vec<Obstacle>, Error> {
-    let (ours, theirs) = (here.cluster(), there.cluster().with_own_lanes());
-    let (mut diverged, mut unknown) = (Vec::new(), Vec::new());
-    for pairs in pairs.chunks(CONCURRENT_MAX) {
-        let comparing: Vec<_> =
-            pairs.iter().map(|it| it.has_diverged(ours, &theirs, state)).collect();
-        for (pair, outcome) in pairs.iter().zip(join_all(comparing).await) {
-            let described = format!(
-                "{} (it ends at {} here, and at {} at the source)",
-                pair.of, pair.here, pair.source
-            );
-            match outcome? {
-                Some(true) => diverged.push(described),
-                None => unknown.push(described),
-                Some(false) => {}
+) -> BTreeMap<TopicPartition, &'a LinkedTopic> {
+    let mut shared = BTreeMap::new();
+    for (topic, linked) in linked_topics(link, image) {
+        if view.topics.get(&topic.name).is_none_or(|theirs| linked.is_recreated_as(theirs.id)) {
+            continue;
+        }
+        for partition in partitions_of(topic) {
+            if view.partition(&partition).is_some() {
+                shared.insert(partition, linked);
             }
         }
     }
-    let (problem, remedy) = match state.is_copy() {
-        true => (
-            "the source has lost records that the copy has",
-            "Wait until the copy is truncated or stopped.",
-        ),
-        false => (
-            "another producer has written to the source",
-            "Move it here, and copy its records if you need them.",
-        ),
-    };
-    let doubt = "the last records of the source may be missing here, or were deleted since";
-    let found = [
-        Obstacle::of(Check::Logs, problem, diverged, remedy),
-        Obstacle::of(
-            Check::Logs,
-            doubt,
-            unknown,
-            "Check that no producer has written there since the switch.",
-        ),
-    ];
-    Ok(found.into_iter().flatten().collect())
+    shared
+}
+
+async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
+    let image = scope.broker.image();
+    let shared = shared_partitions(&scope.change.link, &image, view);
+    let partitions = Vec::from_iter(shared.keys().cloned());
+    // The copy is read first, so that new records cannot make it appear longer than its source.
+    let ours = ends(&scope.here, &partitions, Isolation::ReadUncommitted).await?;
+    let theirs = ends(&scope.there, &partitions, Isolation::ReadUncommitted).await?;
+    let mut pairs = Vec::new();
+    for (partition, linked) in shared {
+        if let (Some(&here), Some(&source)) = (ours.get(&partition), theirs.get(&partition)) {
+            pairs.push(Pair { partition, here, source, is_stopped: linked.stopped.is_some() });
+        }
+    }
+    Ok(pairs)
+}
+
+/// Returns the obstacle that the copies are which have records that the source lacks, if any.
+async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<Obstacle>, Error> {
+    let ours = scope.here.cluster();
+    let theirs = scope.there.cluster().with_own_lanes();
+    let mut diverged = Vec::new();
+    for pairs in pairs.chunks(CONCURRENT_MAX) {
+        let comparing = Vec::from_iter(pairs.iter().map(|pair| pair.has_diverged(ours, &theirs)));
+        for (pair, has_diverged) in pairs.iter().zip(join_all(comparing).await) {
+            if has_diverged? {
+                let Pair { partition, here, source, .. } = pair;
+                let ends = format!("it ends at {here} here, and at {source} at the source");
+                diverged.push(format!("{partition} ({ends})"));
+            }
+        }
+    }
+    let problem = "the source has lost records that the copy has";
+    Ok(Obstacle::of(Check::Logs, problem, diverged, "Wait until the copy is truncated or stopped."))
 }
 
 impl Pair {
-    /// Returns whether the copy has records that the original lacks, or `None` if nothing rules that out.
-    async fn has_diverged(
-        &self,
-        ours: &Cluster,
-        theirs: &Cluster,
-        state: LinkState,
-    ) -> Result<Option<bool>, Error> {
-        let (copy, original) =
-            if state.is_copy() { (self.here, self.source) } else { (self.source, self.here) };
-        // A stopped copy is an obstacle in any case, and may not be readable.
-        if copy > original || copy == Offset::ZERO || (self.is_stopped && state.is_copy()) {
-            return Ok(Some(copy > original));
+    /// Returns whether the copy has records that the source lacks.
+    async fn has_diverged(&self, ours: &Cluster, theirs: &Cluster) -> Result<bool, Error> {
+        if self.here > self.source {
+            return Ok(true);
         }
-        let last = Offset(copy.get() - 1);
+        // A stopped copy is an obstacle in any case, and may not be readable.
+        if self.here == Offset::ZERO || self.is_stopped {
+            return Ok(false);
+        }
+        let last = Offset(self.here.get() - 1);
         let header = async |cluster: &Cluster| {
-            cluster.retrying(|| Peek::batch_header(cluster, &self.of, last)).await
+            cluster.retrying(|| Peek::batch_header(cluster, &self.partition, last)).await
         };
-        let (ours, theirs) = (Box::pin(header(ours)).await?, Box::pin(header(theirs)).await?);
-        // While a partition is copied, its leader checks the offset of every batch.
-        let is_watched = !self.is_stopped || theirs.is_none();
-        Ok(have_diverged(last, ours, theirs).or(is_watched.then_some(false)))
+        let our_batch = Box::pin(header(ours)).await?;
+        let their_batch = Box::pin(header(theirs)).await?;
+        // If retention or compaction has removed a batch, the copier's check of the epochs remains.
+        Ok(have_diverged(last, our_batch, their_batch).unwrap_or(false))
     }
 }

@@ -8,9 +8,8 @@ mod queues;
 use std::time::Duration;
 
 use client::Error;
-use config::selects_old_format;
 use engine::link::{Check, Command, Obstacle};
-use protocol::link::{CoordinateSwitch, LinkAction, LinkState};
+use protocol::link::CoordinateSwitch;
 use tokio::time::sleep;
 
 use super::change::scope::Scope;
@@ -26,13 +25,8 @@ impl Scope {
     pub(super) async fn compare(&mut self) -> Vec<Obstacle> {
         let mut found = Vec::new();
         let compared: Result<(), String> = async {
-            if self.change.action == LinkAction::Leave {
-                found.extend(self.relayed_members().await.map_err(text)?);
-                return Ok(());
-            }
             let survey = self.current_survey().await?;
             found.extend(self.differences(&survey).await?);
-            found.extend(self.old_formats(&survey));
             found.extend(Box::pin(logs::compare(self, &survey.view)).await.map_err(text)?);
             Ok(())
         }
@@ -41,7 +35,7 @@ impl Scope {
         self.needed(found)
     }
 
-    /// Compares everything but the logs again, while requests are held.
+    /// Compares everything but the logs again, just before the handover.
     pub(super) async fn compare_again(&self) -> Result<Vec<Obstacle>, String> {
         let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
         Ok(self.needed(self.differences(&survey).await?))
@@ -53,39 +47,22 @@ impl Scope {
         let mut rounds = 0;
         loop {
             let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
-            let is_behind =
-                survey.obstacles(&self.broker, &self.source, false).iter().any(is_copied);
-            if !is_behind || rounds == ROUNDS_MAX || !self.transition.from.follows_source() {
+            let is_behind = survey.obstacles(&self.broker, &self.source).iter().any(is_copied);
+            if !is_behind || rounds == ROUNDS_MAX || !self.state.is_copy() {
                 self.refresh()?;
                 return Ok(survey);
             }
-            self.call_all(&CoordinateSwitch::CopySettings(self.change.link.clone())).await?;
+            self.call_active(&CoordinateSwitch::CopySettings(self.change.link.clone())).await?;
             sleep(ROUND_WAIT).await;
             rounds += 1;
         }
     }
 
     async fn differences(&self, survey: &Survey) -> Result<Vec<Obstacle>, String> {
-        let forwards = self.transition.to.is_some_and(LinkState::is_forwarded);
-        let mut found = survey.obstacles(&self.broker, &self.source, forwards);
+        let mut found = survey.obstacles(&self.broker, &self.source);
         found.extend(Box::pin(self.of_groups()).await.map_err(text)?);
         found.extend(Box::pin(self.of_transactional_ids()).await.map_err(text)?);
         Ok(found)
-    }
-
-    /// Checks that the source stores forwarded batches unchanged. With an old format, it would reject idempotent producers and headers, and
-    /// a switch could not tell forwarded records from those of a direct writer.
-    fn old_formats(&self, survey: &Survey) -> Option<Obstacle> {
-        let old = survey.topics.iter().filter(|topic| {
-            topic.configs.iter().any(|(key, value)| selects_old_format(key, value))
-        });
-        let names = old.map(|topic| topic.name.to_string());
-        Obstacle::of(
-            Check::Format,
-            "message.format.version is below 0.11",
-            names,
-            "Raise it at the source.",
-        )
     }
 
     fn needed(&self, mut found: Vec<Obstacle>) -> Vec<Obstacle> {

@@ -16,15 +16,12 @@ impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
     pub(super) async fn align(&mut self, partitions: &[Work]) {
         let (mut questions, mut pending) = (BTreeMap::new(), BTreeMap::new());
-        let mut switched_back = Vec::new();
         for work in partitions {
             let (assigned, at) = work;
-            let read = LeaderEpoch(at.last_epoch.get().saturating_sub(assigned.epoch_shift));
+            let read = at.last_epoch;
             let leader = assigned.source_epoch;
             if at.last_epoch == LeaderEpoch::NONE {
                 self.note_aligned(work);
-            } else if read.get() < 0 {
-                switched_back.push(work);
             } else if leader != LeaderEpoch::NONE && leader < read {
                 self.is_stale.store(true, Ordering::Relaxed);
                 let problem = format!(
@@ -35,9 +32,6 @@ impl Copier {
                 questions.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
                 pending.insert(assigned.hosted.id.clone(), work);
             }
-        }
-        if !switched_back.is_empty() {
-            Box::pin(self.compare_last_batches(&switched_back)).await;
         }
         let answers = epoch_ends(&self.cluster, &questions).await;
         for (partition, answer) in answers {
@@ -51,7 +45,7 @@ impl Copier {
         }
     }
 
-    pub(super) fn note_aligned(&mut self, (assigned, at): &Work) {
+    fn note_aligned(&mut self, (assigned, at): &Work) {
         self.state(assigned.hosted.key()).aligned = Some((at.leader_epoch, assigned.source_epoch));
     }
 
@@ -60,12 +54,10 @@ impl Copier {
         // The response may be late. Meanwhile, this broker may have followed another leader beyond the end that it names.
         let unchanged = assigned.hosted.lock().ok().filter(|it| it.copy_position() == Some(*at));
         let diverged = unchanged.map(|partition| {
-            let offset = partition.diverges_at(assigned.shifted(source.epoch), source.end)?;
-            let epoch = partition.log().epochs().epoch_at(offset);
-            let is_copied = epoch.is_some_and(|epoch| epoch.get() >= assigned.epoch_shift);
-            Some((offset, is_copied && partition.can_continue_from(offset)))
+            let offset = partition.diverges_at(source.epoch, source.end)?;
+            Some((offset, partition.can_continue_from(offset)))
         });
-        let has_new_leader = assigned.shifted(assigned.source_epoch) > at.last_epoch;
+        let has_new_leader = assigned.source_epoch > at.last_epoch;
         match diverged {
             None => {}
             Some(None) => self.note_aligned(work),
@@ -99,7 +91,7 @@ impl Copier {
         }
     }
 
-    pub(super) async fn stop(&mut self, work: &Work, offset: Offset) {
+    async fn stop(&mut self, work: &Work, offset: Offset) {
         let hosted = &work.0.hosted;
         let reason = format!(
             "the source's log of partition {} does not continue the copy at offset {offset}; the source has lost records, or the topic \

@@ -6,24 +6,23 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::cluster::Lane;
 use engine::partition::{CopyError, SourceRecords};
-use protocol::batch::BatchHeader;
 use protocol::batch::message_set::fetched_to_batches;
+use protocol::batch::{BatchHeader, batches};
 use protocol::fields::text;
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::{ApiKey, ErrorCode, Isolation};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Copier, Work};
-use crate::link::sources::CopyProgress;
 use crate::logs::hosted::Key;
 
 /// The limit on the size of a response, unless the link sets its own.
 const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
 
-/// The memory for a fetch while clients use the whole budget. Copying must not stop, because their requests may be waiting for it.
+/// The memory for a fetch while clients use the whole budget. Copying must not stop, or the source could delete records first.
 const SHARE_BYTES_MIN: i64 = 64 << 10;
 
 /// The limit on the bytes of one partition in a response. Its lock is held while they are appended.
@@ -89,7 +88,7 @@ impl Copier {
     fn bytes_max(&self) -> i32 {
         let (spec, broker) = (&self.source.spec, &self.broker);
         let free = i64::try_from(broker.accounts.free()).unwrap_or(i64::MAX);
-        let share = memory_share(free, broker.links.sources.copiers.get());
+        let share = memory_share(free, broker.links.copiers.get());
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
         spec.fetch_bytes_max
             .unwrap_or(FETCH_BYTES_DEFAULT)
@@ -181,13 +180,8 @@ impl Copier {
         if let Err(problem) = Box::pin(self.check_gaps(work, &records)).await {
             return self.fail(key, problem);
         }
-        let records = SourceRecords {
-            records,
-            start: Offset(data.log_start_offset),
-            end: Offset(data.high_watermark),
-            epoch_shift: assigned.epoch_shift,
-        };
-        let copied = records.records.clone();
+        let records = SourceRecords { records, start: Offset(data.log_start_offset) };
+        let producer = last_producer(&records.records);
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
         let appended =
@@ -198,23 +192,23 @@ impl Copier {
         let is_complete = at.last_epoch == LeaderEpoch::NONE
             || partition.offsets().end.get() >= data.high_watermark;
         drop(partition);
-        let source_high_watermark = Some(Offset(data.high_watermark));
-        let mut progress = self.source.progress.lock();
-        let complete_at =
-            is_complete.then_some(sent_at).or_else(|| progress.get(&key)?.complete_at);
-        progress.insert(key, CopyProgress { source_high_watermark, complete_at, problem: None });
-        drop(progress);
+        let mut all_progress = self.source.progress.lock();
+        let progress = all_progress.entry(key).or_default();
+        progress.source_high_watermark = Some(Offset(data.high_watermark));
+        progress.problem = None;
+        if is_complete {
+            progress.complete_at = Some(sent_at);
+        }
+        if let Some(producer) = producer {
+            progress.last_write = Some((producer, Instant::now()));
+        }
+        drop(all_progress);
         if has_new_start {
             self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         match appended {
             Ok(0) | Err(CopyError::Outdated) => {}
             Ok(bytes) => {
-                self.broker.links.switching.copied(
-                    key,
-                    copied,
-                    self.broker.platform.clock.instant(),
-                );
                 self.served = self.served.wrapping_add(1);
                 self.source.metrics.copied_bytes.add(bytes as u64);
                 hosted.metrics.bytes_in.add(bytes as u64);
@@ -233,6 +227,13 @@ impl Copier {
             }
         }
     }
+}
+
+/// Returns the producer of the last batch. A transaction marker does not count, because its
+/// coordinator writes it.
+fn last_producer(records: &Bytes) -> Option<ProducerId> {
+    let written = batches(records.clone()).flatten().filter(|batch| !batch.header().is_control());
+    written.last().map(|batch| batch.header().producer_id)
 }
 
 /// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that clients leave unused.

@@ -10,7 +10,6 @@
 mod alignment;
 mod fetch;
 mod gaps;
-mod last_batch;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +28,6 @@ use crate::Broker;
 use crate::link::stop_topic;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
-use crate::telemetry::choices::LinkTask;
 
 /// The time for which the source may hold a fetch that finds no records.
 const FETCH_WAIT: Duration = Duration::from_millis(500);
@@ -51,14 +49,6 @@ pub(super) struct Assigned {
     pub(super) source_id: TopicId,
     /// The leader epoch at the source.
     pub(super) source_epoch: LeaderEpoch,
-    pub(super) epoch_shift: i32,
-}
-
-impl Assigned {
-    /// Converts an epoch of the source to the one that is stored here.
-    fn shifted(&self, epoch: LeaderEpoch) -> LeaderEpoch {
-        LeaderEpoch(epoch.get().saturating_add(self.epoch_shift))
-    }
 }
 
 /// A partition and its position at the start of a round.
@@ -117,7 +107,7 @@ impl Copier {
     /// Copies until the sender of the assignment is dropped.
     pub(super) async fn run(mut self, assignment: watch::Receiver<Assignment>) {
         let broker = Arc::clone(&self.broker);
-        let _running = broker.links.sources.copiers.hold();
+        let _running = broker.links.copiers.hold();
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
             let Round { to_raise, to_align, to_fetch } = self.plan(&partitions);
@@ -155,8 +145,7 @@ impl Copier {
             let at = self.broker.partitions.observe(hosted).and_then(|held| held.copy_position());
             let Some(at) = at else { continue };
             let others = state.seen_epoch.max(at.is_truncated.then_some(at.leader_epoch));
-            let above =
-                assigned.shifted(assigned.source_epoch).max(others.unwrap_or(LeaderEpoch::NONE));
+            let above = assigned.source_epoch.max(others.unwrap_or(LeaderEpoch::NONE));
             if at.leader_epoch <= above {
                 round.to_raise.push((key, above));
             } else if state.aligned == Some((at.leader_epoch, assigned.source_epoch)) {
@@ -182,7 +171,7 @@ impl Copier {
     async fn stop_if_unchanged(&self, (assigned, at): &Work, reason: &str) {
         let hosted = &assigned.hosted;
         if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*at)) {
-            stop_topic(&self.broker, &self.source, (hosted.topic_id, None), reason).await;
+            stop_topic(&self.broker, &self.source, hosted.topic_id, reason).await;
         }
     }
 
@@ -192,7 +181,7 @@ impl Copier {
 
     /// Pauses a partition, and records the reason for the description of the link.
     fn fail(&mut self, key: Key, problem: String) {
-        self.source.metrics.errors.of(LinkTask::Copy).increment();
+        self.source.metrics.errors.increment();
         self.state(key).paused_until = Some(Instant::now() + PAUSE);
         let mut progress = self.source.progress.lock();
         let known = &mut progress.entry(key).or_default().problem;

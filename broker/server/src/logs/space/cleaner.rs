@@ -205,14 +205,14 @@ impl Cleaner<'_> {
                 visit.dismiss();
                 continue;
             }
-            // A link compares the batches of both clusters, and cannot copy a gap back.
-            let is_linked = image.links().topic(visit.hosted.topic_id).is_some();
+            // A link compares the batches of both clusters before it switches.
+            if image.links().is_copy(visit.hosted.topic_id) {
+                continue;
+            }
             // A tombstone must outlast the older values in a history. The leader gives those runs up once it has all records.
-            if !is_linked
-                && image.remote().log(visit.hosted.key()).is_none_or(|log| log.is_compacted)
-            {
+            if image.remote().log(visit.hosted.key()).is_none_or(|log| log.is_compacted) {
                 jobs.extend(self.job(&visit));
-            } else if !is_linked {
+            } else {
                 warn_of_history(&visit.hosted);
             }
         }

@@ -129,7 +129,7 @@ fn partitions(link: &LinkDescription) -> Listing {
                 topic.state.to_string().into(),
                 partition.high_watermark.into(),
                 partition.source_high_watermark.into(),
-                summary::partition_lag(topic, partition).into(),
+                partition.lag().into(),
                 topic.stopped.as_deref().or(partition.problem.as_deref()).into(),
             ]);
         }

@@ -5,8 +5,8 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{Admin, LinkAction, LinkChange};
 
-use super::change::{reason, submit};
 use super::require_link;
+use super::switch::{reason, submit};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
@@ -34,7 +34,7 @@ impl Finish {
         let expected = self.submit(&admin, true).await?;
         expected.iter().try_for_each(|loss| writeln!(out, "lost: {loss}"))?;
         let consequence = match expected.is_empty() {
-            true => "it can no longer switch back",
+            true => "nothing will watch the source any more",
             false => "the losses above cannot be undone",
         };
         if self.confirm.dry_run {

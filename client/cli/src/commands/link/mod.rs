@@ -1,18 +1,18 @@
 //! `sapwood link …`, except for `link users`, which reads Kafka's files and is therefore part of the broker.
 
-mod change;
 mod create;
 mod definition;
 mod describe;
 mod finish;
 mod list;
 mod summary;
+mod switch;
 mod update;
 
 use std::io::Write;
 
 use clap::Subcommand;
-use client::admin::{Admin, LinkAction, LinkDescription};
+use client::admin::{Admin, LinkDescription};
 
 use crate::failure::Failure;
 
@@ -28,15 +28,9 @@ pub enum Link {
     Describe(describe::Describe),
     /// Change the topics, credentials or limits of a link
     Update(update::Update),
-    /// Forward producers and groups to the source, so that clients can use either cluster
-    Join(change::Change),
-    /// Stop forwarding to the source; copying continues
-    Leave(change::Leave),
-    /// Write new records to this cluster, and copy them back to the source
-    Switch(change::Switch),
-    /// Undo a switch: write new records to the source again
-    SwitchBack(change::Change),
-    /// End a link; its topics become ordinary topics, and can no longer switch back
+    /// Stop copying, and accept new records here; stop the clients of the source first
+    Switch(switch::Switch),
+    /// End a link; its topics become ordinary topics
     Finish(finish::Finish),
 }
 
@@ -48,10 +42,7 @@ impl Link {
             Self::List(list) => list.run(out).await,
             Self::Describe(describe) => describe.run(out).await,
             Self::Update(update) => update.run(out).await,
-            Self::Join(change) => change.run(LinkAction::Join, out).await,
-            Self::Leave(leave) => leave.run(out).await,
             Self::Switch(switch) => switch.run(out).await,
-            Self::SwitchBack(change) => change.run(LinkAction::SwitchBack, out).await,
             Self::Finish(finish) => finish.run(out).await,
         }
     }

@@ -1,6 +1,6 @@
 //! Totals over the partitions and topics of a link, for `link list` and `link describe`.
 
-use client::admin::{LinkDescription, LinkedPartitionDescription, LinkedTopicDescription};
+use client::admin::{LinkDescription, LinkedTopicDescription};
 
 use crate::output::shortened;
 
@@ -12,25 +12,7 @@ pub(super) fn link_lag(link: &LinkDescription) -> Option<i64> {
 /// Returns the total lag of the partitions, or `None` unless that is known for every partition.
 pub(super) fn topic_lag(topic: &LinkedTopicDescription) -> Option<i64> {
     let is_current = topic.stopped.is_none() && unreported(topic) == 0;
-    total(
-        topic
-            .partitions
-            .iter()
-            .map(|partition| partition_lag(topic, partition).filter(|_| is_current)),
-    )
-}
-
-/// Returns the number of offsets that are left to copy: from the source, or back to it once the topic is switched.
-pub(super) fn partition_lag(
-    topic: &LinkedTopicDescription,
-    partition: &LinkedPartitionDescription,
-) -> Option<i64> {
-    match topic.state.is_copy() {
-        true => partition.lag(),
-        false => {
-            Some(partition.high_watermark.saturating_sub(partition.source_high_watermark?).max(0))
-        }
-    }
+    total(topic.partitions.iter().map(|partition| partition.lag().filter(|_| is_current)))
 }
 
 /// Returns the reason why a topic, or a part of it, is not being copied.
@@ -58,7 +40,7 @@ fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use client::admin::LinkState;
+    use client::admin::LinkedPartitionDescription;
 
     use super::*;
 
@@ -79,8 +61,5 @@ mod tests {
         assert!(topic_problem(&topic).is_some());
         topic.partitions.push(partition(1));
         assert_eq!((topic_lag(&topic), topic_problem(&topic)), (Some(6), None));
-        topic.state = LinkState::Switched;
-        topic.partitions[0].high_watermark = 14;
-        assert_eq!(topic_lag(&topic), Some(4));
     }
 }

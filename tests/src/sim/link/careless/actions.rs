@@ -5,7 +5,6 @@ use std::time::Duration;
 use client::admin::{AclFilter, Committed, CommittedOffset, ConfigChange, NewTopic, Resource};
 use client::producer::{Producer, Record};
 use protocol::ids::Offset;
-use protocol::link::LinkState;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use tokio::time::{Instant, sleep};
@@ -41,8 +40,8 @@ pub(super) enum Action {
 
 /// The actions, with their weights.
 pub(super) const ACTIONS: [(Action, u32); 18] = [
-    (Action::NextCommand, 50),
-    (Action::AnyCommand, 10),
+    (Action::NextCommand, 25),
+    (Action::AnyCommand, 4),
     (Action::Define, 2),
     (Action::Write, 50),
     (Action::Commit, 24),
@@ -65,7 +64,7 @@ impl Run {
     pub(super) async fn perform(&mut self, action: Action) {
         let mut side = if self.rng.random() { Side::Source } else { Side::Here };
         // Some clients and operators use the wrong cluster.
-        if !self.reaches_coordinator(side) && self.rng.random_bool(0.75) {
+        if side != self.coordinator() && self.rng.random_bool(0.75) {
             side = self.coordinator();
         }
         let topic = *TOPICS.choose(&mut self.rng).expect("not empty");
@@ -81,7 +80,7 @@ impl Run {
                 Box::pin(self.write(side, topic, is_new)).await;
             }
             Action::Commit => Box::pin(self.commit(side, topic)).await,
-            Action::StartInstance => Box::pin(self.start_instance(side)).await,
+            Action::StartInstance => Box::pin(self.start_instance()).await,
             Action::Transact => Box::pin(self.transact(topic)).await,
             Action::CreateTopic => Box::pin(self.create_topic(side, topic)).await,
             Action::DeleteTopic => Box::pin(self.delete_topic(side, topic)).await,
@@ -113,12 +112,7 @@ impl Run {
         let record = Record::new(partition(topic).topic, "value").key(number.to_string());
         let written = Box::pin(producer.write(record)).await.map(|it| it.offset);
         self.note(format!("record {number} in {topic}: {written:?}"));
-        let home = if self.is_linked(topic) && self.coordinator() == Side::Source {
-            Side::Source
-        } else {
-            side
-        };
-        (number, written.ok().map(|offset| Entry { topic, home, offset }))
+        (number, written.ok().map(|offset| Entry { topic, home: side, offset }))
     }
 
     /// Writes a record with a new producer, or with the quiet one.
@@ -141,7 +135,7 @@ impl Run {
         let Some(end) = admin.extents([&of]).await.ok().and_then(|all| all.get(&of)?.end) else {
             return;
         };
-        let is_promised = topic == LOCAL || self.reaches_coordinator(side);
+        let is_promised = topic == LOCAL || side == self.coordinator();
         let home = if topic == LOCAL { side } else { self.coordinator() };
         let offsets = Committed::from([(of, CommittedOffset::at(end))]);
         let outcome = admin.commit_offsets(group_of(topic), &offsets).await;
@@ -154,8 +148,8 @@ impl Run {
         }
     }
 
-    async fn start_instance(&mut self, side: Side) {
-        let side = if self.reaches_coordinator(side) { side } else { self.coordinator() };
+    async fn start_instance(&mut self) {
+        let side = self.coordinator();
         let producer = self.site(side).producer(Some("payments"), false);
         if Box::pin(producer.init_transactions()).await.is_ok() {
             self.ledger.instances.iter_mut().for_each(|earlier| earlier.is_fenced = true);
@@ -167,7 +161,7 @@ impl Run {
     async fn transact(&mut self, topic: &'static str) {
         let count = self.ledger.instances.len();
         let Some(place) = count.checked_sub(self.rng.random_range(1..=2)) else { return };
-        if topic == LOCAL || !self.reaches_coordinator(self.ledger.instances[place].side) {
+        if topic == LOCAL || self.ledger.instances[place].side != self.coordinator() {
             return;
         }
         let instance = self.ledger.instances.remove(place);
@@ -235,7 +229,7 @@ impl Run {
         }
     }
 
-    /// Checks the access between two commands. Until the link forwards, the operator's own grants are exempt.
+    /// Checks the access between two commands. Until the switch, the operator's own grants are exempt.
     async fn probe(&mut self) {
         if self.coordinator() == Side::Source {
             sleep(
@@ -244,19 +238,19 @@ impl Run {
                     .map_or(Duration::ZERO, |at| ACL_LAG_MAX.saturating_sub(at.elapsed())),
             )
             .await;
-            let is_joined = self.state() == Some(LinkState::Joined);
             let mut topics = TOPICS.to_vec();
-            topics.retain(|topic| is_joined || !self.ledger.granted_here.contains(topic));
+            topics.retain(|topic| !self.ledger.granted_here.contains(topic));
             Box::pin(self.verify_access(topics.into_iter())).await;
         }
     }
 
-    /// Stops the cluster that copies in the middle of a transaction, until the other has compacted away the marker that aborts it.
+    /// Stops this cluster in the middle of a transaction, until the source has compacted away the
+    /// marker that aborts it.
     async fn overtake(&mut self) {
-        let (origin, copy) = match self.coordinator() {
-            Side::Source => (Side::Source, Side::Here),
-            Side::Here => (Side::Here, Side::Source),
-        };
+        if self.coordinator() != Side::Source {
+            return;
+        }
+        let origin = Side::Source;
         let producer = self.site(origin).producer(Some("overtaker"), false);
         if Box::pin(producer.init_transactions())
             .await
@@ -267,7 +261,7 @@ impl Run {
         }
         let (number, sent) = self.send(&producer, origin, COMPACTED).await;
         sleep(Duration::from_secs(1)).await;
-        self.site(copy).kill();
+        self.here.kill();
         if Box::pin(producer.abort_transaction()).await.is_ok() && sent.is_some() {
             self.count("compaction");
             self.ledger.aborted.insert(number, COMPACTED);
@@ -280,7 +274,7 @@ impl Run {
                 drop(Box::pin(producer.commit_transaction()).await);
             }
         }
-        Box::pin(self.site(copy).restart()).await;
+        Box::pin(self.here.restart()).await;
     }
 
     /// Backs the source up, or restores it, which loses everything since the backup.

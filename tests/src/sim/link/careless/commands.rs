@@ -3,30 +3,24 @@
 use client::admin::{LinkAction, LinkChange, LinkSpec};
 use protocol::link::LinkState;
 use rand::RngExt;
-use rand::seq::IndexedRandom;
 
 use super::{LINK, LOCAL, Run, Side, TOPICS};
 use crate::sim::world::PORT;
 
 impl Run {
-    /// Runs the command that the guide has next, or now and then one that goes back.
+    /// Runs the command that the guide has next.
     pub(super) async fn next_command(&mut self) {
-        use LinkAction::{Finish, Join, Leave, Switch, SwitchBack};
-        let actions: &[LinkAction] = match self.state() {
+        let action = match self.state() {
             None => return self.define().await,
-            Some(LinkState::Copying) => &[Join, Join, Join, Switch],
-            Some(LinkState::Joined) => &[Switch, Switch, Switch, Leave],
-            Some(_) => &[SwitchBack, SwitchBack, Finish],
+            Some(LinkState::Copying) => LinkAction::Switch,
+            Some(LinkState::Switched) => LinkAction::Finish,
         };
-        let action = *actions.choose(&mut self.rng).expect("not empty");
         Box::pin(self.change(action, false)).await;
     }
 
     /// Runs any command, with or without `--force`.
     pub(super) async fn any_command(&mut self) {
-        use LinkAction::{Finish, Join, Leave, Switch, SwitchBack};
-        let action =
-            *[Join, Leave, Switch, SwitchBack, Finish].choose(&mut self.rng).expect("not empty");
+        let action = if self.rng.random() { LinkAction::Switch } else { LinkAction::Finish };
         let force = self.rng.random();
         Box::pin(self.change(action, force)).await;
     }
@@ -71,25 +65,15 @@ impl Run {
         self.count(match action {
             LinkAction::Finish if checks.iter().any(|check| check.is_forced) => "forced finish",
             LinkAction::Finish => "finish",
-            LinkAction::Join => "join",
-            LinkAction::Leave => "leave",
             LinkAction::Switch => "switch",
-            LinkAction::SwitchBack => "switch back",
         });
         match action {
-            LinkAction::Leave => return,
-            LinkAction::Join => {}
-            LinkAction::Switch => self.ledger.move_to(Side::Here, |_| true),
-            LinkAction::SwitchBack => {
-                let linked =
-                    Vec::from_iter(TOPICS.into_iter().filter(|topic| self.is_linked(topic)));
-                self.ledger.move_to(Side::Source, |topic| linked.contains(&topic));
-            }
+            LinkAction::Switch => self.ledger.move_here(),
             LinkAction::Finish => {
                 self.ledger.accept_losses(&checks);
                 self.ledger.has_hanging |=
                     checks.iter().any(|check| check.text.contains("open transactions will hang"));
-                self.ledger.move_to(Side::Here, |_| true);
+                self.ledger.move_here();
                 return Box::pin(self.after_finish()).await;
             }
         }

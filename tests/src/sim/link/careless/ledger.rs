@@ -61,12 +61,14 @@ impl Ledger {
         self.offsets.retain(|name, (home, _)| (*home, *name) != (side, topic));
     }
 
-    /// Moves the promises for the selected topics to a cluster.
-    pub(super) fn move_to(&mut self, side: Side, is_moved: impl Fn(&str) -> bool) {
-        let records = self.records.values_mut().map(|entry| (entry.topic, &mut entry.home));
-        let offsets = self.offsets.iter_mut().map(|(topic, (home, _))| (*topic, home));
-        let moved = records.chain(offsets).filter(|(topic, _)| *topic != LOCAL && is_moved(topic));
-        moved.for_each(|(_, home)| *home = side);
+    /// Moves all promises of the source to this cluster.
+    pub(super) fn move_here(&mut self) {
+        for entry in self.records.values_mut().filter(|entry| entry.topic != LOCAL) {
+            entry.home = Side::Here;
+        }
+        for (_, (home, _)) in self.offsets.iter_mut().filter(|(topic, _)| **topic != LOCAL) {
+            *home = Side::Here;
+        }
     }
 
     /// Gives up exactly what a forced command has listed.

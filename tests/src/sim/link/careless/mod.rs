@@ -135,11 +135,6 @@ impl Run {
         if self.state().is_none_or(LinkState::is_copy) { Side::Source } else { Side::Here }
     }
 
-    /// Returns whether a client on this side reaches that cluster.
-    fn reaches_coordinator(&self, side: Side) -> bool {
-        side == self.coordinator() || self.state().is_some_and(LinkState::is_forwarded)
-    }
-
     fn note(&self, text: String) {
         self.here.world.note(Event::Struck(text));
     }

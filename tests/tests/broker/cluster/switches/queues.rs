@@ -2,32 +2,29 @@
 
 use std::net::SocketAddr;
 
-use client::admin::LinkAction::{self, Finish, Leave, Switch, SwitchBack};
+use client::admin::LinkAction::{Finish, Switch};
 use client::admin::{Committed, CommittedOffset, NewTopic};
 use client::share::Verdict::Release;
 use client::share::{ShareConsumer, ShareOptions};
-use protocol::ApiKey;
 use protocol::ids::{Offset, TopicName};
-use protocol::messages::ApiVersionsRequest;
 use sapwood_tests::peers::KafkaRelease;
 use sapwood_tests::process::{Child, Cluster, Properties, Sapwood, is_serving, run_sapwood, wait};
-use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::test_client::{TestClient, partition};
 use tempfile::TempDir;
 
-use super::rights::{administer, login};
-use super::{Joined, LIMIT};
+use super::fence::{administer, login};
+use super::{LIMIT, Linked};
 use crate::moving_groups::{Counter, EARLIEST, WORKERS, Worker, prepare, set, setting, write};
 
 const LIMIT_KEY: &str = "share.delivery.count.limit";
 
-/// A joined link, and the addresses of the source and of the broker with the link.
-type Pair = (Joined, [SocketAddr; 2]);
+/// A link, and the addresses of the source and of the broker with the link.
+type Pair = (Linked, [SocketAddr; 2]);
 
 async fn from_sapwood() -> Pair {
     let [old, new] = [(); 2].map(|()| Sapwood::start_with(prepare).expect("a broker"));
     let addresses = [old.address(), new.address()];
-    (Joined::of(old, new, 1).await, addresses)
+    (Linked::of(old, new).await, addresses)
 }
 
 async fn from_kafka(release: &str) -> (Pair, Child, TempDir) {
@@ -40,15 +37,10 @@ async fn from_kafka(release: &str) -> (Pair, Child, TempDir) {
     let serves = || is_serving(node.address()).then_some(());
     wait::until_slowly("Kafka to serve", 3 * LIMIT, serves).expect("in time");
     let addresses = [node.address(), new.address()];
-    ((Joined::between(addresses, vec![new], 1).await, addresses), child, dir)
+    ((Linked::between(addresses, vec![new]).await, addresses), child, dir)
 }
 
-impl Joined {
-    async fn assert_refuses(&self, action: LinkAction, reason: &str) {
-        let failed = self.try_change(action, true).await;
-        assert!(failed.iter().any(|check| check.text.contains(reason)), "{action}: {failed:?}");
-    }
-
+impl Linked {
     async fn start_offset(&self, client: &TestClient, group: &str) -> Option<i64> {
         let offsets = client.admin().share_offsets(group).await.ok()?;
         Some(offsets.get(&partition(&self.topic, 0))?.start?.get())
@@ -67,85 +59,48 @@ impl Joined {
 }
 
 /// Switches both groups. The share group has finished offsets 0 and 1, and the streams group has committed 3.
-async fn switch((link, [source, here]): &Pair) {
+async fn switch((link, [source, _]): &Pair) {
     set(&link.source, WORKERS, EARLIEST).await;
     set(&link.source, WORKERS, (LIMIT_KEY, "9")).await;
     set(&link.source, "unborn", EARLIEST).await;
     write(&link.source, &link.topic, 4).await;
     let worker = Worker::gets(&link.source, &link.topic, &[0, 1, 2, 3]).await;
-    let counter = Counter::join(*here, &link.topic);
-    let both = r#"members at the source: streams group "counter", share group "workers". Stop"#;
-    link.assert_refuses(Switch, both).await;
+    let counter = Counter::join(*source, &link.topic);
+    for group in [r#"in group "counter""#, r#"in group "workers""#] {
+        link.assert_refuses(Switch, group).await;
+    }
     let plan = run_sapwood(&source.to_string(), "migrate --method link").expect("a plan");
-    assert!(
-        plan.contains("cannot move their members") && plan.contains("Start the stopped"),
-        "{plan}"
-    );
-    link.assert_refuses(Leave, r#"in group "counter""#).await;
+    assert!(plan.contains("1 share group (workers)"), "{plan}");
     let (options, topics) = (ShareOptions::in_group(WORKERS), vec![link.topic.clone()]);
     let early = ShareConsumer::new(&link.here.cluster(), options, topics).poll(LIMIT).await;
     assert!(early.expect_err("a copy").to_string().contains("is the copy of a link"));
 
     worker.leave(Release, &[2]).await;
     counter.leave_at(3);
-    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(3), "it is forwarded");
-    write(&link.here, &link.topic, 1).await;
     link.change(Switch).await;
     assert_eq!(Counter::offset(&link.here, &link.topic).await, Some(3));
     assert_eq!(setting(&link.here, WORKERS, LIMIT_KEY).await.as_deref(), Some("9"));
     assert_eq!(setting(&link.here, "unborn", EARLIEST.0).await.as_deref(), Some(EARLIEST.1));
     let start = link.start_offset(&link.source, WORKERS).await.expect("a start offset");
     assert!(start <= 2 && link.start_offset(&link.here, WORKERS).await == Some(start), "{start}");
-}
-
-async fn switch_and_return(pair: &Pair, has_own_keys: bool) {
-    Box::pin(switch(pair)).await;
-    let (link, [source, here]) = pair;
-    let start = link.start_offset(&link.here, WORKERS).await.expect("a start offset");
-    let worker = Worker::gets(&link.here, &link.topic, &Vec::from_iter(start..5)).await;
-    let counter = Counter::join(*here, &link.topic);
-    let both = r#"members here: streams group "counter", share group "workers""#;
-    link.assert_refuses(SwitchBack, both).await;
-    worker.leave(Release, &[4]).await;
-    counter.leave_at(5);
-    set(&link.here, WORKERS, (LIMIT_KEY, "")).await;
-    if !has_own_keys {
-        set(&link.here, WORKERS, ("share.key.order", "true")).await;
-        link.assert_refuses(SwitchBack, "does not have the setting share.key.order").await;
-        set(&link.here, WORKERS, ("share.key.order", "")).await;
-    }
-    link.set_start_offset(&link.here, "young", 1).await;
-    link.set_start_offset(&link.here, "undecided", -1).await;
-    set(&link.here, "undecided", EARLIEST).await;
     write(&link.here, &link.topic, 1).await;
-    link.change(SwitchBack).await;
-
-    assert_eq!(setting(&link.source, WORKERS, LIMIT_KEY).await.as_deref(), Some("5"));
-    assert_eq!(link.start_offset(&link.source, "young").await, Some(1));
-    Worker::gets(&link.source, &link.topic, &[4, 5]).await.leave(Release, &[]).await;
-    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(5));
-    Counter::join(*source, &link.topic).leave_at(6);
-    let described = run_sapwood(&here.to_string(), "link describe old").expect("the link");
-    assert!(!described.contains("cannot"), "{described}");
+    Worker::gets(&link.here, &link.topic, &Vec::from_iter(start..5))
+        .await
+        .leave(Release, &[])
+        .await;
 }
 
 #[tokio::test]
 async fn a_switch_waits_until_such_groups_are_empty_and_takes_their_progress_along() {
     let pair = from_sapwood().await;
     Box::pin(switch(&pair)).await;
-    Worker::gets(&pair.0.here, &pair.0.topic, &[2, 3, 4]).await.leave(Release, &[]).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: switches twice"]
-async fn such_groups_return_with_a_switch_back() {
-    Box::pin(switch_and_return(&from_sapwood().await, true)).await;
+    assert_eq!(pair.0.start_offset(&pair.0.source, WORKERS).await, Some(2));
 }
 
 /// The link's user has only the permissions that docs/migrating/moving-in.md lists.
 #[tokio::test]
-#[ignore = "slow: switches twice between clusters of three brokers"]
-async fn such_groups_move_between_clusters_with_acls_and_back() {
+#[ignore = "slow: switches between clusters of three brokers"]
+async fn such_groups_move_between_clusters_with_acls() {
     let secure = |_, node: &mut Properties| {
         node.set("group.streams.initial.rebalance.delay.ms", "0").enable_scram_and_acls();
     };
@@ -153,9 +108,9 @@ async fn such_groups_move_between_clusters_with_acls_and_back() {
     for words in [
         "topic create orders -p 1",
         "user create link --password a-long-secret",
-        "acl create --allow link --topic * --operation read,write,create,describe-configs",
-        "acl create --allow link --group * --operation read,delete,describe-configs,alter-configs",
-        "acl create --allow link --transactional-id * --operation write",
+        "acl create --allow link --topic * --operation read,describe-configs",
+        "acl create --allow link --group * --operation describe,describe-configs",
+        "acl create --allow link --transactional-id * --operation describe",
         "acl create --allow link --cluster --operation describe,describe-configs",
     ] {
         administer(&old.brokers[0], words);
@@ -166,49 +121,28 @@ async fn such_groups_move_between_clusters_with_acls_and_back() {
     let addresses = [&old, &new].map(|cluster| cluster.brokers[2].address());
     let [source, here] = addresses.map(TestClient::to);
     let topic = TopicName::new("orders").expect("a valid name");
-    let link = Joined { source, here, topic, brokers: Vec::new() };
+    let link = Linked { source, here, topic, brokers: Vec::new() };
     link.await_ends(0).await;
-    link.change(LinkAction::Join).await;
-    Box::pin(switch_and_return(&(link, addresses), true)).await;
+    Box::pin(switch(&(link, addresses))).await;
 }
 
 #[tokio::test]
 #[ignore = "slow: starts Apache Kafka"]
-async fn such_groups_move_from_kafka_and_back() {
+async fn such_groups_move_from_kafka() {
     let (pair, _kafka, _dir) = from_kafka("4.4.0").await;
-    Box::pin(switch_and_return(&pair, false)).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: starts Apache Kafka"]
-async fn a_source_without_such_groups_hides_their_apis_and_takes_no_share_group_back() {
-    let ((link, [_, here]), _kafka, _dir) = from_kafka("3.9.1").await;
-    let has_streams_groups = || {
-        let apis = RawClient::connect(here).call(0, &ApiVersionsRequest::default()).api_keys;
-        apis.iter().any(|api| api.api_key == ApiKey::StreamsGroupHeartbeat as i16)
-    };
-    assert!(!has_streams_groups());
-    write(&link.here, &link.topic, 1).await;
-    link.change(Switch).await;
-    assert!(has_streams_groups());
-    Counter::join(here, &link.topic).leave_at(1);
-    link.set_start_offset(&link.here, WORKERS, 0).await;
-    link.assert_refuses(SwitchBack, "has not enabled share groups").await;
-    link.here.admin().delete_groups(&[WORKERS]).await.expect("a response");
-    link.change(SwitchBack).await;
-    assert_eq!(Counter::offset(&link.source, &link.topic).await, Some(1));
+    Box::pin(switch(&pair)).await;
 }
 
 #[tokio::test]
 #[ignore = "slow: waits for rounds of copying"]
 async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_named() {
     let (link, _) = from_sapwood().await;
-    write(&link.here, &link.topic, 3).await;
+    write(&link.source, &link.topic, 3).await;
     link.await_ends(3).await;
-    for (group, offset) in [("ahead", 100), ("deleted", 1), ("idle", -1), (WORKERS, 2)] {
+    for (group, offset) in [("ahead", 100), ("idle", -1), (WORKERS, 2)] {
         link.set_start_offset(&link.source, group, offset).await;
     }
-    for (group, offset) in [("ahead", 3), ("deleted", 1), ("idle", 3), (WORKERS, 2)] {
+    for (group, offset) in [("ahead", 3), ("idle", 3), (WORKERS, 2)] {
         link.await_start_offset(group, offset).await;
     }
     link.set_start_offset(&link.source, WORKERS, 1).await;
@@ -221,11 +155,10 @@ async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_nam
     let offsets = Committed::from([(partition(&link.topic, 0), CommittedOffset::at(Offset(1)))]);
     link.source.admin().commit_offsets("both", &offsets).await.expect("a commit");
     link.assert_refuses(Switch, r#"in one cluster, but not in the other: "both""#).await;
-    link.source.admin().delete_groups(&["both", "deleted"]).await.expect("a response");
-    write(&link.here, &link.topic, 1).await;
+    link.source.admin().delete_groups(&["both"]).await.expect("a response");
+    write(&link.source, &link.topic, 1).await;
     link.change(Switch).await;
     assert_eq!(link.start_offset(&link.here, "idle").await, Some(3), "the record is not skipped");
-    assert_eq!(link.start_offset(&link.here, "deleted").await, None);
 
     link.set_start_offset(&link.source, "late", 0).await;
     link.assert_refuses(Finish, r#"only at the source: "late" in orders-0"#).await;

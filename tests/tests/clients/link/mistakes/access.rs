@@ -22,11 +22,11 @@ fn secured(ours: impl FnOnce(&mut Properties)) -> (Pair, String) {
     for words in [
         "topic create payments -p 1",
         "user create link --password secret",
-        "acl create --allow link --topic * --operation read,write,describe-configs",
-        "acl create --allow link --group * --operation read",
-        "acl create --allow link --transactional-id * --operation write",
+        "acl create --allow link --topic * --operation read,describe-configs",
+        "acl create --allow link --group * --operation describe",
+        "acl create --allow link --transactional-id * --operation describe",
         "acl create --allow link --cluster --operation describe,describe-configs",
-        "acl create --allow alice --topic orders --topic payments --producer",
+        "acl create --allow alice --topic orders --topic payments --operation read",
         "acl create --allow alice --cluster --operation alter",
     ] {
         pair.source.run(words);
@@ -54,39 +54,30 @@ fn a_cluster_without_an_authorizer_cannot_link_a_source_with_one() {
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
-fn a_revocation_at_the_source_applies_to_every_forwarded_write() {
+fn a_revocation_at_the_source_applies_to_the_copy() {
     let (pair, create) = secured(Properties::enable_scram_and_acls);
     pair.here.run("user create alice --password secret");
     pair.here.run(&create);
     pair.here.awaits("topic list", "payments");
     pair.here.awaits("acl list", "alice");
-    pair.here.change("join");
-    pair.here.refuses("link switch kafka --topic payments --wait 1m", "whole");
-    let (alice, topic) = (
-        Side(pair.broker.properties().scram_address().into()),
-        format!("orders {}", login("-X", "alice")),
-    );
-    alice.write(&topic, "allowed");
+    let alice = Side(pair.broker.properties().scram_address().into());
+    let read = format!("topic consume orders -o start -e -q {}", login("-X", "alice"));
+    alice.run(&read);
     pair.source.run("acl delete --user alice -y");
     pair.source.run("acl create --allow marker --topic orders --operation describe");
     pair.here.awaits("acl list", "marker");
-    assert!(!alice.try_write(&topic, "revoked"));
+    assert!(!alice.succeeds(&read));
     pair.here
         .refuses("acl create --allow alice --topic orders --producer", "make it at the source");
-    assert_eq!(pair.source.read("orders"), "allowed");
 }
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
-fn a_link_of_one_topic_brings_no_rights_and_forwards_no_commits_for_others() {
+fn a_link_of_one_topic_brings_no_rights_for_others() {
     let (pair, create) = secured(Properties::enable_scram_and_acls);
     pair.here.run(&format!("{create} --topic orders"));
     pair.here.awaits("topic list", "orders");
     pair.here.awaits("acl list", "alice");
     let acls = pair.here.run("acl list").to_lowercase();
     assert!(!acls.contains("payments") && !acls.contains("cluster"), "{acls}");
-    pair.here.change("join");
-    pair.here.run("topic create payments -p 1");
-    assert!(!pair.here.succeeds("group seek billing -t payments --to 0 --execute"));
-    assert_eq!(pair.source.committed("billing", "payments"), None);
 }

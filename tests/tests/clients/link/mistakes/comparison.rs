@@ -2,27 +2,25 @@
 
 use client::producer::Record;
 use protocol::ids::TopicName;
-use sapwood_tests::process::{Properties, signal, wait};
+use sapwood_tests::process::{Properties, wait};
 use sapwood_tests::test_client::TestClient;
 
 use super::super::migration::LIMIT;
 use super::{Pair, Side};
 
-const WRITER: &str = "another producer has written to the source";
+const WRITER: &str = "producers have written to the source since the switch";
 const COMPACTED: &str = "topic create states -p 1 -c cleanup.policy=compact -c segment.ms=100 -c delete.retention.ms=100 \
                          -c min.cleanable.dirty.ratio=0";
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn a_topic_that_the_source_has_just_created_moves_with_the_link() {
-    let pair = Pair::start().link(&["join"]);
+    let pair = Pair::start().link();
     pair.source.run("topic create late -p 1");
     pair.source.write("late", "there");
     // The link has not seen the topic yet.
-    pair.here.succeeds("topic create late -p 1");
-    pair.here.awaits("topic list", "late");
+    pair.here.switch();
     pair.here.write("late", "here");
-    pair.here.change("switch");
     pair.here.run("link finish kafka --yes");
     assert_eq!(pair.here.read("late"), "there here");
 }
@@ -30,10 +28,11 @@ fn a_topic_that_the_source_has_just_created_moves_with_the_link() {
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn a_producer_that_stays_at_the_source_prevents_the_finish() {
-    let mut pair = Pair::start().link(&["join", "switch"]);
+    let mut pair = Pair::start().link();
+    pair.here.switch();
     pair.source.write("orders", "late");
     pair.here.refuses("link finish kafka --yes", WRITER);
-    // A transaction ends copying back, and makes the log here the longer one.
+    // A transaction makes the log here the longer one.
     pair.here.write("orders --txn t", "transactional");
     pair.broker.kill();
     pair.broker.restart().expect("a restart");
@@ -46,7 +45,7 @@ fn a_producer_that_stays_at_the_source_prevents_the_finish() {
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn a_setting_that_was_changed_just_before_the_switch_is_copied() {
-    let pair = Pair::start().link(&["join"]);
+    let pair = Pair::start().link();
     for value in ["123456789", "-1"] {
         pair.source.run(&format!("topic alter orders -c retention.ms={value}"));
         if value != "-1" {
@@ -54,31 +53,8 @@ fn a_setting_that_was_changed_just_before_the_switch_is_copied() {
             pair.here.awaits("topic config list orders", value);
         }
     }
-    pair.here.change("switch");
+    pair.here.switch();
     assert!(!pair.here.run("topic config list orders").contains("123456789"));
-}
-
-#[test]
-#[ignore = "slow: starts Apache Kafka"]
-fn a_batch_that_the_source_rejects_is_not_overtaken() {
-    let pair = Pair::start();
-    pair.source.run("topic alter orders -c cleanup.policy=compact");
-    let mut pair = pair.link(&["join", "switch"]);
-    // The source rejects a record without a key.
-    pair.here.run("topic alter orders -c cleanup.policy=delete");
-    pair.here.write("orders --key the-largest", "first");
-    pair.source.awaits("topic consume orders -o start -e -q", "first");
-    signal::freeze(pair.kafka.pid());
-    for (flags, value) in [(" --key a", "second"), ("", "keyless"), (" --key b", "fourth")] {
-        pair.here.write(&format!("orders -X enable.idempotence=false{flags}"), value);
-    }
-    signal::thaw(pair.kafka.pid());
-    pair.here.awaits("link describe kafka", "INVALID_RECORD");
-    pair.broker.kill();
-    pair.broker.restart().expect("a restart");
-    pair.here.awaits("link describe kafka", "switched");
-    assert_eq!(pair.source.read("orders"), "first second");
-    assert!(!pair.here.succeeds("link switch-back kafka"));
 }
 
 fn compact_often(properties: &mut Properties) {
@@ -97,7 +73,7 @@ fn compact_beyond(side: &Side, offset: i64) -> bool {
 async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
     let pair = Pair::start_with(compact_often, |_| ());
     pair.source.run(COMPACTED);
-    let mut pair = pair.link(&[]);
+    let mut pair = pair.link();
     let source = TestClient::to(pair.kafka.properties().address());
     let record = |value| Record::new(TopicName::new("states").expect("a name"), value).key(value);
     let producer = source.leave_open("t", record("aborted")).await.expect("a transaction");
@@ -130,24 +106,5 @@ async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
             .then_some(())
     };
     wait::until_slowly("the copy to stop", LIMIT, has_settled).expect("in time");
-    pair.here.refuses("link join kafka", "copies have stopped");
-}
-
-#[test]
-#[ignore = "slow: starts Apache Kafka"]
-fn compaction_here_does_not_overtake_the_copy_back() {
-    let pair = Pair::start_with(|_| (), compact_often);
-    pair.source.run(&COMPACTED.replace("delete.retention.ms=100", "min.compaction.lag.ms=0"));
-    let pair = pair.link(&["join", "switch"]);
-    pair.here.run(&COMPACTED.replace("states", "witness"));
-    signal::freeze(pair.kafka.pid());
-    let is_compacted = || {
-        pair.here.write("states --key filler", "filler");
-        pair.here.write("witness --key filler", "filler");
-        let first = pair.here.run("topic consume witness -o start -n 1 -q -f %o");
-        (first.parse::<i64>().expect("an offset") > 10).then_some(())
-    };
-    wait::until_slowly("compaction", LIMIT, is_compacted).expect("in time");
-    signal::thaw(pair.kafka.pid());
-    pair.here.change("switch-back");
+    pair.here.refuses("link switch kafka", "copies have stopped");
 }

@@ -43,10 +43,9 @@ impl Pair {
         Self { kafka, broker, source, here }
     }
 
-    /// Links all topics, and runs these commands.
-    fn link(self, commands: &[&str]) -> Self {
-        self.here.link(&self.source, "");
-        commands.iter().for_each(|command| self.here.change(command));
+    /// Links all topics.
+    fn link(self) -> Self {
+        self.here.link(&self.source);
         self
     }
 }
@@ -59,7 +58,7 @@ impl Side {
     /// Runs a command that must succeed.
     #[track_caller]
     fn run(&self, words: &str) -> String {
-        run_sapwood(&self.0, words.trim_end()).expect(words)
+        run_sapwood(&self.0, words).expect(words)
     }
 
     /// Runs a command that must fail for this reason.
@@ -78,16 +77,15 @@ impl Side {
         await_output(&self.0, words, text);
     }
 
-    fn link(&self, source: &Self, flags: &str) {
-        self.run(&format!("link create kafka --source {} {flags}", source.0));
+    fn link(&self, source: &Self) {
+        self.run(&format!("link create kafka --source {}", source.0));
         self.awaits("topic list", "orders");
         self.awaits("link list -o json", "\"lag\": 0");
     }
 
-    /// Runs `join`, `switch` or `switch-back`.
     #[track_caller]
-    fn change(&self, verb: &str) {
-        self.run(&format!("link {verb} kafka{}", if verb == "join" { "" } else { " --wait 1m" }));
+    fn switch(&self) {
+        self.run("link switch kafka --wait 1m");
     }
 
     /// Writes a record with a new producer. `topic` may be followed by flags. Returns whether it was acknowledged.

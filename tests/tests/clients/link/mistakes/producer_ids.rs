@@ -9,28 +9,14 @@ use super::{Pair, Side};
 fn the_producers_of_a_chain_of_clusters_are_not_taken_for_each_other() {
     let pair = Pair::start();
     pair.source.write("orders", "a");
-    let pair = pair.link(&[]);
+    let pair = pair.link();
     pair.here.run("link finish kafka --force --yes");
     pair.here.write("orders", "b");
     let third = Sapwood::start().expect("a broker");
     let last = Side::of(&third);
-    last.link(&pair.here, "");
+    last.link(&pair.here);
     last.awaits("topic consume orders -o start -e -q", "b");
     last.run("link finish kafka --force --yes");
     last.write("orders", "c");
     assert_eq!(last.read("orders"), "a b c");
-}
-
-#[test]
-#[ignore = "slow: starts Apache Kafka"]
-fn the_producers_of_a_second_attempt_are_not_taken_for_those_of_the_first() {
-    let mut pair = Pair::start().link(&["join"]);
-    ["a", "b", "c"].iter().for_each(|value| pair.here.write("orders", value));
-    pair.broker.kill();
-    let second = Sapwood::start().expect("a broker");
-    let here = Side::of(&second);
-    here.link(&pair.source, "");
-    here.change("join");
-    here.write("orders", "second");
-    assert_eq!(pair.source.read("orders"), "a b c second");
 }

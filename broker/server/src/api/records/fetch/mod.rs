@@ -325,22 +325,21 @@ impl FetchContext {
         visits.results.push(PartitionResult { key, outcome: outcome.map(Box::new) });
     }
 
-    /// Keeps consumers from mistaking a copy that a link has stopped for its original. Until the link is joined, they can still read the
-    /// records, but do not wait for more.
+    /// Keeps consumers from mistaking a copy that a link has stopped for its original. They can still
+    /// read its records, but do not wait for more.
     fn check_current(
         &self,
         image: &Image,
         hosted: &HostedPartition,
         wanted: &PartitionRequest,
     ) -> Result<(), ErrorCode> {
-        let stopped = image.links().topic(hosted.topic_id).filter(|it| it.is_stopped_copy());
-        let (Some(linked), Reader::Consumer(_)) = (stopped, self.limits.reader) else {
-            return Ok(());
-        };
-        match linked.state.is_forwarded() || wanted.from >= hosted.lock_briefly()?.offsets().end {
-            true => Err(ErrorCode::UnknownTopicOrPartition),
-            false => Ok(()),
+        let is_stopped =
+            image.links().topic(hosted.topic_id).is_some_and(|it| it.stopped.is_some());
+        let is_consumer = matches!(self.limits.reader, Reader::Consumer(_));
+        if is_stopped && is_consumer && wanted.from >= hosted.lock_briefly()?.offsets().end {
+            return Err(ErrorCode::UnknownTopicOrPartition);
         }
+        Ok(())
     }
 
     fn read(

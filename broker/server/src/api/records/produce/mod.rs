@@ -8,7 +8,7 @@
 
 mod append;
 pub(in crate::api) mod pending_acks;
-pub(in crate::api) mod records;
+mod records;
 mod response;
 mod transaction;
 
@@ -18,12 +18,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use engine::controller::check_not_registry_topic;
 use engine::machine::MarkerCursor;
-use engine::metadata::{QuotaKey, TopicRef};
+use engine::metadata::{ProducerIds, QuotaKey, TopicRef};
 use engine::partition::Silence;
 use engine::txn::TransactionalId;
 use protocol::Acks;
 use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
-use protocol::ids::{PartitionIndex, TopicId, TopicName};
+use protocol::ids::{PartitionIndex, ProducerId, TopicId, TopicName};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
 use tokio::time::Instant;
@@ -75,35 +75,23 @@ impl Api for ProduceRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
-        let meter = Meter::of(&call);
-        if let Some(meter) = &meter {
-            charge(meter, &request);
-        }
-        handle_charged(&call, request, meter)
+        let Some(meter) = Meter::of(&call) else { return produce(&call, request, None) };
+        charge(&meter, &request);
+        let stage = produce(&call, request, Some(&meter));
+        // The connection may have begun to pause by the time that the response is complete.
+        let pause = meter.throttle_time();
+        stage.map(move |response| response.with_throttle_time_ms(pause.max(meter.throttle_time())))
     }
 }
 
 /// Charges the records of a request to the quotas of its client and its topics.
-pub(in crate::api) fn charge(meter: &Meter, request: &ProduceRequest) {
+fn charge(meter: &Meter, request: &ProduceRequest) {
     let topics = request.topic_data.iter().map(|topic| {
         let records = topic.partition_data.iter();
         let records = records.filter_map(|partition| partition.records.as_ref());
         (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
     });
     meter.charge_topics(QuotaKey::Produced, topics);
-}
-
-/// Handles a request whose records have been [charged](charge).
-pub(in crate::api) fn handle_charged(
-    call: &Call<'_>,
-    request: ProduceRequest,
-    meter: Option<Meter>,
-) -> Stage<ProduceResponse> {
-    let stage = produce(call, request, meter.as_ref());
-    let Some(meter) = meter else { return stage };
-    // The connection may have begun to pause by the time that the response is complete.
-    let pause = meter.throttle_time();
-    stage.map(move |response| response.with_throttle_time_ms(pause.max(meter.throttle_time())))
 }
 
 fn produce(
@@ -251,7 +239,26 @@ impl ProduceContext {
             // The producer was not authorized for that transaction, which may belong to another client (CVE-2018-17196).
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
+        if let Some(header) = records.header() {
+            self.check_producer_id(topic, header.producer_id)?;
+        }
         Ok(Accepted { hosted, records, verified_at: None })
+    }
+
+    /// Refuses a producer id that Kafka assigned before this cluster was adopted, if a link has copied
+    /// the topic. A copied producer with the same id would make the records look like duplicates.
+    fn check_producer_id(&self, topic: &HostedTopic, id: ProducerId) -> Result<(), Refused> {
+        // Sapwood assigns no low ids, so the common case does not look at the metadata.
+        if !ProducerIds::is_low(id) {
+            return Ok(());
+        }
+        let image = self.broker.controller.peek_image();
+        if !image.producer_ids().is_ambiguous(id) || image.links().topic(topic.id).is_none() {
+            return Ok(());
+        }
+        let why = "The source of a link may have given this producer's id to another one. \
+                   Restart the producer.";
+        Err(Refused { message: Some(why.into()), ..ErrorCode::PolicyViolation.into() })
     }
 
     /// Refuses records for the registry's topic, with Kafka's error for internal topics.

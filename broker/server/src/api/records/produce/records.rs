@@ -8,7 +8,7 @@ use engine::controller::check_unlinked;
 use engine::machine::Producer;
 use protocol::ErrorCode;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
-use protocol::batch::{Compression, RecordBatch, batches};
+use protocol::batch::{BatchHeader, Compression, RecordBatch, batches};
 
 use crate::Broker;
 use crate::logs::hosted::HostedTopic;
@@ -17,7 +17,7 @@ use crate::logs::hosted::HostedTopic;
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.
-pub(in crate::api) enum Records {
+pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
     /// Records that are too large to decompress on the connection's own thread, or that must be recompressed.
@@ -26,8 +26,8 @@ pub(in crate::api) enum Records {
 
 /// The reason why records are refused.
 #[derive(Debug)]
-pub(in crate::api) struct Refused {
-    pub(in crate::api) code: ErrorCode,
+pub(super) struct Refused {
+    pub(super) code: ErrorCode,
     pub(super) message: Option<String>,
     /// The individual records at fault.
     pub(super) records: Vec<RecordError>,
@@ -42,13 +42,13 @@ impl Refused {
 
     /// Adds the name of the link and the address of its source, if a linked partition has refused the records.
     pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
-        if self.code != ErrorCode::PolicyViolation {
+        if self.code != ErrorCode::PolicyViolation || self.message.is_some() {
             return self;
         }
         let image = broker.image();
         let topic = topic.and_then(|topic| image.topics().by_id(topic.id));
         let copy = topic.filter(|topic| image.links().is_copy(topic.id));
-        match copy.map(|topic| check_unlinked(topic, "write records", "join", &image)) {
+        match copy.map(|topic| check_unlinked(topic, "write records", "switch", &image)) {
             Some(Err(refusal)) => Self { message: Some(refusal.message), ..self },
             // The topic has just been switched, and the partition is about to accept records.
             _ => ErrorCode::NotLeaderOrFollower.into(),
@@ -72,7 +72,7 @@ impl From<Rejected> for Refused {
 impl Records {
     /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers the validation. `left` is the number of
     /// bytes that the request may still decompress on this thread.
-    pub(in crate::api) fn validate_inline(
+    pub(super) fn validate_inline(
         bytes: Bytes,
         rules: Rules,
         left: &mut usize,
@@ -103,23 +103,28 @@ impl Records {
         }
     }
 
+    /// Returns the header of the batch, or `None` if deferred records do not begin with one.
+    pub(super) fn header(&self) -> Option<BatchHeader> {
+        match self {
+            Self::Valid(batch) => Some(*batch.header()),
+            Self::Deferred(bytes, _) => Some(*batches(bytes.clone()).next()?.ok()?.header()),
+        }
+    }
+
     /// Returns the producer of the records, if they belong to a transaction.
     pub(super) fn transaction(&self) -> Option<Producer> {
-        let header = match self {
-            Self::Valid(batch) => *batch.header(),
-            Self::Deferred(bytes, _) => *batches(bytes.clone()).next()?.ok()?.header(),
-        };
+        let header = self.header()?;
         let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
         header.is_transactional().then_some(producer)
     }
 
     /// Returns whether the records are validated, so that no expensive work remains.
-    pub(in crate::api) fn is_validated(&self) -> bool {
+    pub(super) fn is_validated(&self) -> bool {
         matches!(self, Self::Valid(_))
     }
 
     /// Returns the batch, and validates it now if that was deferred.
-    pub(in crate::api) fn into_batch(self) -> Result<RecordBatch, Refused> {
+    pub(super) fn into_batch(self) -> Result<RecordBatch, Refused> {
         match self {
             Self::Valid(batch) => Ok(batch),
             Self::Deferred(bytes, rules) => Ok(produced(bytes, &rules)?.batch),

@@ -1,4 +1,4 @@
-//! `sapwood link join|leave|switch|switch-back`: changes the state of a link, if the broker's checks pass.
+//! `sapwood link switch`: makes the copies of a link accept records, if the broker's checks pass.
 
 use std::io::Write;
 use std::time::Duration;
@@ -18,15 +18,15 @@ use crate::terminal::note;
 /// The pause between two rounds of checks with `--wait`.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The arguments.
+/// The arguments of `link switch`.
 #[derive(Debug, Args)]
-pub struct Change {
+pub struct Switch {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// No longer supported
-    #[arg(short, long = "topic", hide = true)]
-    topics: Vec<String>,
+    /// Deny all writes to the link's topics at the source; undone if the switch fails
+    #[arg(long)]
+    fence: bool,
     /// Only run the checks
     #[arg(long)]
     dry_run: bool,
@@ -39,26 +39,6 @@ pub struct Change {
     brokers: BrokerArgs,
 }
 
-/// The arguments of `link switch`.
-#[derive(Debug, Args)]
-pub struct Switch {
-    /// Deny writes at the source to all users but the link's; undone if the switch fails
-    #[arg(long)]
-    fence: bool,
-    #[command(flatten)]
-    change: Change,
-}
-
-/// The arguments of `link leave`.
-#[derive(Debug, Args)]
-pub struct Leave {
-    /// Leave even if group members are connected to this cluster, or the source is unreachable
-    #[arg(long)]
-    force: bool,
-    #[command(flatten)]
-    change: Change,
-}
-
 const CHECKS: &[Column] = &[
     Column::text("check"),
     Column::text("passed").essential(),
@@ -67,43 +47,14 @@ const CHECKS: &[Column] = &[
 
 impl Switch {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let request = LinkChange { fence: self.fence, ..self.change.request(LinkAction::Switch) };
-        self.change.send(request, out).await
-    }
-}
-
-impl Leave {
-    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let request = LinkChange { force: self.force, ..self.change.request(LinkAction::Leave) };
-        self.change.send(request, out).await
-    }
-}
-
-impl Change {
-    pub(super) async fn run(
-        self,
-        action: LinkAction,
-        out: &mut (dyn Write + Send),
-    ) -> Result<(), Failure> {
-        self.send(self.request(action), out).await
-    }
-
-    fn request(&self, action: LinkAction) -> LinkChange {
-        LinkChange {
+        let change = LinkChange {
             link: self.name.clone(),
-            action,
+            action: LinkAction::Switch,
             dry_run: self.dry_run,
-            ..LinkChange::default()
-        }
-    }
-
-    async fn send(&self, change: LinkChange, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        if !self.topics.is_empty() {
-            return Err(Failure::usage("--topic is not supported")
-                .because("a link moves as a whole, with its groups and transactions")
-                .advise("to move some topics first, give them a link of their own"));
-        }
-        let (admin, action) = (self.brokers.admin()?, change.action);
+            fence: self.fence,
+            force: false,
+        };
+        let admin = self.brokers.admin()?;
         require_link(&admin, &self.name).await?;
         if let Some(DurationArg(limit)) = self.wait {
             await_checks(&admin, &change, limit).await?;
@@ -114,29 +65,20 @@ impl Change {
             self.output.print(out, &listing(&checks))?;
         }
         if let Some(failed) = checks.iter().find(|check| !check.passed) {
-            return Err(Failure::failed(format!("cannot {action} link \"{}\"", self.name))
+            return Err(Failure::failed(format!("cannot switch link \"{}\"", self.name))
                 .because(reason(failed))
                 .advise("remove the cause, or add `--wait 10m` to wait until the checks pass"));
         }
-        if is_table {
-            writeln!(out, "{}", self.outcome(action))?;
+        if is_table && self.dry_run {
+            writeln!(out, "would switch link \"{}\"", self.name)?;
+        } else if is_table {
+            writeln!(
+                out,
+                "switched link \"{}\": start the clients with this cluster's address",
+                self.name
+            )?;
         }
         Ok(())
-    }
-
-    fn outcome(&self, action: LinkAction) -> String {
-        let subject = format!("link \"{}\"", self.name);
-        match action {
-            LinkAction::SwitchBack if self.dry_run => format!("would switch {subject} back"),
-            _ if self.dry_run => format!("would {action} {subject}"),
-            LinkAction::Join => format!("joined {subject}: clients can use either cluster"),
-            LinkAction::Leave => format!("left {subject}: producers must use the source"),
-            LinkAction::Switch => format!("switched {subject}: new records are written here"),
-            LinkAction::SwitchBack => {
-                format!("switched {subject} back: new records are written at the source")
-            }
-            LinkAction::Finish => format!("finished {subject}"),
-        }
     }
 }
 

@@ -1,0 +1,181 @@
+//! An observation: the logs and the clients of both clusters, as far as a switch depends on them.
+//!
+//! A switch proceeds only if two consecutive observations show the source at rest: nothing writes
+//! to it or reads from it, no transaction is open, and the copy has all of its records on disk.
+
+use protocol::ids::{Offset, ProducerId};
+use protocol::link::Progress;
+
+use super::{Check, Obstacle};
+
+/// The state of a link's topics on both sides. The source is read first, so this cluster's offsets
+/// are never the older ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Observation {
+    /// Every partition of the topics, always in the same order.
+    pub partitions: Vec<(Progress, SourceEnd)>,
+    /// The obstacle that the members of the source's groups are, if there are any.
+    pub members: Option<Obstacle>,
+    /// The transactional ids that have an open transaction at the source.
+    pub open_transactions: Vec<String>,
+}
+
+/// The end of a partition at the source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SourceEnd {
+    /// The high watermark.
+    pub high_watermark: Offset,
+    /// The last stable offset, which is lower while a transaction is open.
+    pub last_stable: Offset,
+    /// False if the leader may have records beyond the high watermark, which it may have
+    /// acknowledged for `acks=1`.
+    pub is_replicated: bool,
+}
+
+impl Observation {
+    /// Returns the obstacles to a switch. `earlier` is a previous observation of the same partitions.
+    pub fn obstacles(&self, earlier: &Self) -> Vec<Obstacle> {
+        assert_eq!(self.partitions.len(), earlier.partitions.len(), "the partitions are the same");
+        let found = [
+            self.lag(),
+            self.producers(earlier),
+            self.members.clone(),
+            self.transactions(),
+            self.replicas(),
+        ];
+        found.into_iter().flatten().collect()
+    }
+
+    fn lag(&self) -> Option<Obstacle> {
+        let mut differing = Vec::new();
+        for (here, source) in &self.partitions {
+            let partition = here.partition();
+            let theirs = source.high_watermark;
+            // The source is given up after the switch, so a record counts only once it is as safe
+            // here as one that was acknowledged for `acks=all`.
+            let ours = if here.end > theirs { here.end } else { here.durable };
+            if ours != theirs {
+                differing.push(format!("{partition} (offset {ours} here, {theirs} at the source)"));
+            } else if !source.is_replicated {
+                let why = "the source has not replicated its last records";
+                differing.push(format!("{partition} ({why})"));
+            }
+        }
+        let remedy = "Wait until the copy has caught up.";
+        Obstacle::of(Check::Lag, "the logs end at different offsets", differing, remedy)
+    }
+
+    fn producers(&self, earlier: &Self) -> Option<Obstacle> {
+        let mut written = Vec::new();
+        for ((here, source), (_, before)) in self.partitions.iter().zip(&earlier.partitions) {
+            let partition = here.partition();
+            match here.recent_producer {
+                Some(ProducerId::NONE) => {
+                    written.push(format!("{partition} (a producer without an id)"));
+                }
+                Some(id) => written.push(format!("{partition} (producer id {id})")),
+                // The copier has not fetched the new records yet.
+                None if source.high_watermark != before.high_watermark => {
+                    written.push(partition.to_string());
+                }
+                None => {}
+            }
+        }
+        let problem = "producers have written to the source in the last few seconds";
+        Obstacle::of(Check::Producers, problem, written, "Stop them.")
+    }
+
+    fn transactions(&self) -> Option<Obstacle> {
+        let mut open = Vec::new();
+        for id in &self.open_transactions {
+            open.push(format!("\"{id}\""));
+        }
+        // Only the log shows a hanging transaction, or any transaction before Kafka 3.0.
+        for (here, source) in &self.partitions {
+            if source.last_stable < source.high_watermark {
+                open.push(format!("{} from offset {}", here.partition(), source.last_stable));
+            }
+        }
+        let remedy = "Wait until they end or time out.";
+        Obstacle::of(Check::Transactions, "transactions are open at the source", open, remedy)
+    }
+
+    fn replicas(&self) -> Option<Obstacle> {
+        let mut unfit = Vec::new();
+        for (here, _) in &self.partitions {
+            let partition = here.partition();
+            if !here.has_replicas {
+                let why = "fewer in-sync replicas than min.insync.replicas";
+                unfit.push(format!("{partition} ({why})"));
+            } else if !here.has_space {
+                unfit.push(format!("{partition} (the leader's disk is full)"));
+            }
+        }
+        let remedy = "Run `sapwood doctor` for details.";
+        Obstacle::of(Check::Replicas, "partitions cannot accept records", unfit, remedy)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{PartitionIndex, TopicName};
+
+    use super::*;
+
+    /// Returns two logs that end at offset 9, without clients.
+    fn at_rest() -> Observation {
+        let here = Progress {
+            topic: TopicName::new("logs").expect("a valid name"),
+            index: PartitionIndex(0),
+            durable: Offset(9),
+            end: Offset(9),
+            recent_producer: None,
+            has_replicas: true,
+            has_space: true,
+        };
+        let source =
+            SourceEnd { high_watermark: Offset(9), last_stable: Offset(9), is_replicated: true };
+        Observation { partitions: vec![(here, source)], ..Observation::default() }
+    }
+
+    #[test]
+    fn each_deviation_from_rest_prevents_the_switch_and_is_named() {
+        type Change = fn(&mut Progress, &mut SourceEnd);
+        let cases: [(Change, Check, &str); 8] = [
+            (|here, _| here.durable = Offset(8), Check::Lag, "(offset 8 here, 9 at the source)"),
+            (|here, _| here.end = Offset(10), Check::Lag, "(offset 10 here, 9 at the source)"),
+            (|_, source| source.is_replicated = false, Check::Lag, "has not replicated"),
+            (|here, _| here.recent_producer = Some(ProducerId(7)), Check::Producers, "id 7"),
+            (|here, _| here.recent_producer = Some(ProducerId::NONE), Check::Producers, "an id"),
+            (|_, source| source.last_stable = Offset(8), Check::Transactions, "from offset 8"),
+            (|here, _| here.has_replicas = false, Check::Replicas, "min.insync.replicas"),
+            (|here, _| here.has_space = false, Check::Replicas, "disk is full"),
+        ];
+        assert_eq!(at_rest().obstacles(&at_rest()), []);
+        for (change, check, text) in cases {
+            let mut seen = at_rest();
+            let (here, source) = &mut seen.partitions[0];
+            change(here, source);
+            let obstacles = seen.obstacles(&at_rest());
+            assert_eq!(obstacles.len(), 1, "{obstacles:?}");
+            assert_eq!(obstacles[0].check, check);
+            assert!(obstacles[0].to_string().contains(text), "{}", obstacles[0]);
+        }
+    }
+
+    #[test]
+    fn a_log_that_has_grown_since_the_earlier_observation_has_a_producer() {
+        let mut earlier = at_rest();
+        earlier.partitions[0].1.high_watermark = Offset(8);
+        let checks = Vec::from_iter(at_rest().obstacles(&earlier).iter().map(|found| found.check));
+        assert_eq!(checks, [Check::Producers]);
+    }
+
+    #[test]
+    fn members_and_transactions_without_records_are_reported_together() {
+        let members = Some(Obstacle::new(Check::Members, "members", ""));
+        let seen = Observation { members, open_transactions: vec!["t".into()], ..at_rest() };
+        let checks = Vec::from_iter(seen.obstacles(&at_rest()).iter().map(|found| found.check));
+        assert_eq!(checks, [Check::Members, Check::Transactions]);
+    }
+}

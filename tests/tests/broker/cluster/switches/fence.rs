@@ -1,0 +1,89 @@
+//! A fence locks producers out of the source.
+
+use std::time::Duration;
+
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait, write_numbers};
+
+use super::LIMIT;
+
+/// The exit code of a command that is not authorized.
+const DENIED: Option<i32> = Some(4);
+
+/// Runs a command as a super user.
+pub(super) fn administer(broker: &Sapwood, words: &str) -> String {
+    run_sapwood(&broker.address().to_string(), words).unwrap_or_else(|error| panic!("{error:#}"))
+}
+
+/// Returns the client settings of a user, each after `flag`.
+pub(super) fn login(flag: &str, user: &str) -> String {
+    let settings = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=SCRAM-SHA-256",
+        &format!("sasl.username={user}"),
+        "sasl.password=a-long-secret",
+    ];
+    settings.map(|setting| format!("{flag} {setting}")).join(" ")
+}
+
+/// Runs a command as alice, and returns its exit code.
+fn as_alice(broker: &Sapwood, words: &str) -> Option<i32> {
+    let address = broker.properties().scram_address();
+    let words = format!("{words} -b {address} {}", login("-X", "alice"));
+    CmdOutput::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs").code
+}
+
+/// Returns a source at which alice may write, and a cluster that copies it.
+fn start() -> (Sapwood, Sapwood) {
+    let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let old = start();
+    let new = start();
+    administer(&new, "user create alice --password a-long-secret");
+    for words in [
+        "topic create orders -p 1",
+        "user create link --password a-long-secret",
+        "user create alice --password a-long-secret",
+        "acl create --allow link --topic * --operation read,describe-configs",
+        "acl create --allow link --group * --operation describe",
+        "acl create --allow link --transactional-id * --operation describe",
+        "acl create --allow link --cluster --operation describe,describe-configs,alter",
+        "acl create --allow alice --topic orders --producer",
+    ] {
+        administer(&old, words);
+    }
+    let source = old.properties().scram_address();
+    let settings = login("--source-setting", "link");
+    administer(&new, &format!("link create old --source {source} {settings}"));
+    let is_copied = || administer(&new, "topic list").contains("orders").then_some(());
+    wait::until_slowly("the topic", LIMIT, is_copied).expect("in time");
+    (old, new)
+}
+
+#[test]
+#[ignore = "slow: switches twice"]
+fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
+    let (old, new) = start();
+    let acls = administer(&old, "acl list");
+    let address = new.address().to_string();
+    let failed = std::thread::scope(|scope| {
+        let switching = scope.spawn(|| run_sapwood(&address, "link switch old --fence"));
+        while !administer(&old, "acl list").contains("sapwood-fence") {
+            assert!(!switching.is_finished(), "the switch has ended without a fence");
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        // The fence does not apply to a super user.
+        write_numbers(&old.address().to_string(), "orders", 0..1).expect("a record");
+        switching.join().expect("no panic")
+    });
+    assert!(failed.is_err(), "{failed:?}");
+    assert_eq!(administer(&old, "acl list"), acls);
+
+    let record = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&record, "hello\n").expect("a record");
+    let write = format!("topic produce orders --file {}", record.path().display());
+    assert_eq!(as_alice(&old, &write), Some(0));
+    administer(&new, "link switch old --fence --wait 1m");
+    assert_eq!(as_alice(&old, &write), DENIED);
+    assert_eq!(as_alice(&new, &write), Some(0));
+    assert_eq!(administer(&new, "topic consume orders -o start -e -q"), "0\nhello\nhello\n");
+    administer(&new, "link finish old --yes");
+}
