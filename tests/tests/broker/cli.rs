@@ -45,7 +45,6 @@ transcripts!(
     settings_come_from_either_client,
     topics_are_made_changed_and_deleted,
     what_is_mistyped_is_named,
-    a_tap_sees_each_request,
     results_are_compared,
 );
 

@@ -89,8 +89,7 @@ const UNCHECKED: &[&str] = &[
     // These have layouts and tests of their own.
     "bench",
     "doctor",
-    // These print a line for each request or batch, or commands that must stay in one piece.
-    "debug tap",
+    // These print a line for each batch, or commands that must stay in one piece.
     "log dump",
     "migrate",
     "server restore",

@@ -17,7 +17,6 @@ mod acl;
 mod client;
 mod cluster;
 mod configs;
-mod debug;
 mod doctor;
 mod group;
 mod link;
@@ -78,9 +77,6 @@ pub enum Commands {
     Cluster(cluster::Cluster),
     /// Diagnose problems with this machine, the network and the cluster
     Doctor(doctor::Doctor),
-    /// Inspect the traffic between clients and brokers
-    #[command(subcommand)]
-    Debug(debug::Debug),
     /// Store the addresses and settings of clusters under names
     #[command(subcommand)]
     Profile(profile::Profile),
@@ -105,7 +101,6 @@ impl Commands {
             Self::Quota(quota) => quota.run(out).await,
             Self::Cluster(cluster) => cluster.run(out).await,
             Self::Doctor(doctor) => doctor.run(out).await,
-            Self::Debug(debug) => debug.run(out).await,
             Self::Version(version) => version.run(out).await,
             Self::Profile(profile) => profile.run(out),
         }
