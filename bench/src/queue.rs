@@ -41,7 +41,8 @@ pub(crate) struct Count {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Progress {
     pub(crate) total: Count,
-    pub(crate) by_member: Vec<Count>,
+    /// The number of records that each member has processed.
+    pub(crate) by_member: Vec<u64>,
     /// The times at which the first records arrived, and at which the last ones were processed.
     pub(crate) span: Option<(Instant, Instant)>,
     is_stopped: bool,
@@ -58,7 +59,7 @@ pub(crate) struct Drain {
 impl Drain {
     pub(crate) fn start(cluster: &Cluster, crew: &Crew) -> Self {
         let progress = Arc::new(Mutex::new(Progress {
-            by_member: vec![Count::default(); crew.members],
+            by_member: vec![0; crew.members],
             ..Progress::default()
         }));
         let member = |index| {
@@ -130,13 +131,10 @@ async fn work(
         }
         let Progress { total, by_member, span, .. } = &mut *progress.lock();
         *span = Some((span.map_or(arrived, |(first, _)| first), clock::now()));
-        for count in [total, &mut by_member[index]] {
-            (count.records, count.bytes, count.repeated) = (
-                count.records + new.records,
-                count.bytes + new.bytes,
-                count.repeated + new.repeated,
-            );
-        }
+        total.records += new.records;
+        total.bytes += new.bytes;
+        total.repeated += new.repeated;
+        by_member[index] += new.records;
     }
     // The listener has counted a failure.
     drop(consumer.close().await);

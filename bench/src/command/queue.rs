@@ -113,7 +113,7 @@ impl Queue {
             per_second(after.bytes - before.bytes) / 1e6,
         );
         let (busy, wait) = (
-            progress.by_member.iter().filter(|it| it.records > 0).count(),
+            progress.by_member.iter().filter(|records| **records > 0).count(),
             (first - began).as_secs_f64(),
         );
         let summary = format!(

@@ -1,15 +1,10 @@
-//! Kafka's load tools and the verifiable clients of its system tests, reimplemented on our client with the same flags and output.
+//! Kafka's load tools, reimplemented on our client with the same flags and output.
 //!
 //! Each tool has its own module. The rest of this crate does the measuring.
 
 mod consumer_perf;
 mod dates;
-mod events;
-mod latency_test;
 mod producer_perf;
-mod verifiable;
-mod verifiable_consumer;
-mod verifiable_producer;
 
 use cli::kafka_scripts::{JavaException, LazyAdmin, Output, Parser, Properties, Script, Stop};
 use client::Cluster;
@@ -19,10 +14,6 @@ use protocol::ids::TopicName;
 pub const SCRIPTS: &[Script] = &[
     producer_perf::SCRIPT,
     consumer_perf::SCRIPT,
-    consumer_perf::share::SCRIPT,
-    latency_test::SCRIPT,
-    verifiable_producer::SCRIPT,
-    verifiable_consumer::SCRIPT,
 ];
 
 /// Returns the cluster for these properties.

@@ -38,9 +38,7 @@ impl InstallShims {
         let binary = std::env::current_exe()
             .map_err(|error| Failure::other("find the path of this binary", &error))?;
         fs::create_dir_all(&self.dir).map_err(|error| self.failure("create", &self.dir, &error))?;
-        let names =
-            kafka_scripts::all().map(|script| script.name).chain([kafka_scripts::RUN_CLASS]);
-        let mut names: Vec<&str> = names.collect();
+        let mut names = kafka_scripts::names();
         names.sort_unstable();
         let mut failed = Ok(());
         for name in names.into_iter().flat_map(|name| [format!("{name}.sh"), name.to_owned()]) {

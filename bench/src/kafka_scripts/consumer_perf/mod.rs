@@ -1,7 +1,6 @@
 //! `kafka-consumer-perf-test`: measures how fast a consumer reads.
 
 mod options;
-pub(super) mod share;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -43,8 +42,7 @@ async fn perform(args: &[String], output: &mut Output) -> u8 {
     done.map_or_else(|stop| exit_code(stop, &PARSER, output), |()| 0)
 }
 
-/// Returns the properties that the user has given.
-fn given_properties(parsed: &Parsed) -> Result<Properties, JavaException> {
+fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
     let file = match parsed.value(options::COMMAND_CONFIG)? {
         Some(file) => Some(file),
         None => parsed.value(options::CONSUMER_CONFIG)?,
@@ -54,11 +52,6 @@ fn given_properties(parsed: &Parsed) -> Result<Properties, JavaException> {
         config.set(&key, value);
     }
     config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
-    Ok(config)
-}
-
-fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
-    let mut config = given_properties(parsed)?;
     let group = match parsed.has(options::GROUP) {
         true => parsed.value(options::GROUP)?.unwrap_or_default(),
         false => format!("perf-consumer-{}", rand::random_range(0..100_000)),

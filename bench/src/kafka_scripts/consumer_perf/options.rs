@@ -106,7 +106,7 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
 }
 
 /// Checks the options that have a deprecated form.
-pub(super) fn check_deprecated(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
+fn check_deprecated(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     parsed.one_of(&[MESSAGES, NUM_RECORDS])?;
     parsed.forbid(CONSUMER_CONFIG, &[COMMAND_CONFIG])?;
     if parsed.has(MESSAGES) {

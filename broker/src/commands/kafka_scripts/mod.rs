@@ -4,6 +4,7 @@
 //! busybox. Each crate has its own table of scripts; this module combines them.
 
 mod dump_log;
+mod replaced;
 pub(super) mod server_start;
 mod server_stop;
 mod storage_tool;
@@ -14,12 +15,22 @@ use std::process::ExitCode;
 
 use cli::kafka_scripts::{SCRIPTS, Script};
 
+use replaced::REPLACED;
+
 /// The script that takes the name of a Java class and runs that class.
-pub const RUN_CLASS: &str = "kafka-run-class";
+const RUN_CLASS: &str = "kafka-run-class";
 
 /// Returns every script.
 pub fn all() -> impl Iterator<Item = &'static Script> {
     TABLES.iter().copied().flatten()
+}
+
+/// Returns every name that selects a script, without the file extension.
+pub(super) fn names() -> Vec<&'static str> {
+    let mut names = vec![RUN_CLASS];
+    names.extend(all().map(|script| script.name));
+    names.extend(REPLACED.iter().map(|script| script.name));
+    names
 }
 
 /// The script tables of all crates.
@@ -36,6 +47,9 @@ pub fn called() -> Option<ExitCode> {
     let args: Vec<String> = args.map(|word| word.to_string_lossy().into_owned()).collect();
     if name == RUN_CLASS {
         return Some(run_class(args));
+    }
+    if let Some(script) = REPLACED.iter().find(|script| script.name == name) {
+        return Some(script.refuse());
     }
     let script = all().find(|script| script.name == name)?;
     Some((script.run)(args))
@@ -64,6 +78,9 @@ fn run_class(args: Vec<String>) -> ExitCode {
         println!("USAGE: {RUN_CLASS}.sh [-daemon] [-name servicename] [-loggc] classname [opts]");
         return ExitCode::FAILURE;
     };
+    if let Some(script) = REPLACED.iter().find(|script| script.class == class) {
+        return script.refuse();
+    }
     match all().find(|script| script.classes.contains(&class.as_str())) {
         Some(script) => (script.run)(rest.collect()),
         None => {
@@ -96,6 +113,9 @@ mod tests {
             for name in std::iter::once(&script.name).chain(script.classes) {
                 assert!(seen.insert(name), "{name}");
             }
+        }
+        for script in REPLACED {
+            assert!(seen.insert(script.name) && seen.insert(script.class), "{}", script.name);
         }
     }
 }

@@ -4,7 +4,7 @@ mod console;
 mod tutorials;
 
 use sapwood_tests::fixtures::command_line::words;
-use sapwood_tests::process::binary;
+use sapwood_tests::process::{Sapwood, binary, run_sapwood};
 use std::fs;
 use std::process::{Command, Stdio};
 use tempfile::TempDir;
@@ -77,4 +77,30 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
         answer.contains("    kafka-consumer-groups.sh --bootstrap-server 127.0.0.1:9092 --list\n"),
         "{answer}"
     );
+}
+
+#[test]
+fn the_tools_of_kafkas_system_tests_fail_and_suggest_a_command_that_works() {
+    let broker = Sapwood::start().expect("a broker");
+    let dir = TempDir::new().expect("a directory");
+    let path = dir.path().display().to_string();
+    assert_eq!(output_of(sapwood(&["install-shims", &path])).2, Some(0));
+    // The first suggestion writes the records that the later ones read.
+    for (name, class) in [
+        ("kafka-verifiable-producer.sh", "VerifiableProducer"),
+        ("kafka-verifiable-consumer.sh", "VerifiableConsumer"),
+        ("kafka-share-consumer-perf-test.sh", "ShareConsumerPerformance"),
+        ("kafka-e2e-latency", "EndToEndLatency"),
+    ] {
+        let by_name = output_of(Command::new(dir.path().join(name)));
+        let mut run_class = Command::new(dir.path().join("kafka-run-class.sh"));
+        run_class.arg(format!("org.apache.kafka.tools.{class}")).args(["--topic", "logs"]);
+        assert_eq!(output_of(run_class), by_name);
+
+        let (stdout, stderr, code) = by_name;
+        assert_eq!((stdout.as_str(), code), ("", Some(1)), "{stderr}");
+        let (_, suggestion) = stderr.split_once("try: sapwood ").expect(&stderr);
+        let line = format!("{} -n 10", suggestion.trim().replace("TOPIC", "logs"));
+        run_sapwood(&broker.address().to_string(), &line).expect(&line);
+    }
 }

@@ -74,11 +74,6 @@ fn options_that_kafka_has_removed_work_with_a_note() {
             "start.time",
             "--threads was removed",
         ),
-        (
-            "kafka-verifiable-producer.sh --broker-list {a} --topic logs --max-messages 1",
-            "producer_send_success",
-            "--broker-list was removed",
-        ),
         ("kafka-log-dirs.sh --bootstrap-server {a} --describe --broker-list 1", "logs-0", ""),
         (
             "kafka-topics.sh --bootstrap-server {a} --delete --topic logs --force",

@@ -1,7 +1,5 @@
 //! Normalizes the output of commands for a comparison, and shows the differences.
 
-use std::collections::BTreeMap;
-
 use regex::Regex;
 use sapwood_tests::peers::ToolOutput;
 
@@ -26,14 +24,6 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
             r"(?m)^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}, \d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}, (\d+\.\d{4}), \d+\.\d{4}, (\d+), \d+\.\d{4}, \d+, \d+, (?:\d+\.\d{4}|Infinity), (?:\d+\.\d{4}|Infinity)$",
             "FROM, TO, $1, RATE, $2, RATES",
         ),
-        (
-            r"(?m)^[-\d: ]{23}, [-\d: ]{23}, (\d+\.\d{4}), \d+\.\d{4}, \d+\.\d{4}, (\d+), \d+$",
-            "FROM, TO, $1, RATES, $2, DURATION",
-        ),
-        (r"(?m)^(\d+)\t\d+\.\d+$", "$1\tLATENCY"),
-        (r"Avg latency: \d+\.\d{4} ms", "Avg latency: LATENCY ms"),
-        (r"50th = \d+, 99th = \d+, 99\.9th = \d+", "LATENCIES"),
-        (r#""avg_throughput":\d+\.\d+(E\d+)?"#, r#""avg_throughput":RATE"#),
         // The epoch of the finalized features, which grows with the metadata log.
         (r"(?m)  Epoch: \d+$", "  Epoch: EPOCH"),
         (r"\b1[0-9]{12}\b", "TIME"),
@@ -41,7 +31,7 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
         (r"TIME( +)\t\d+ +\t", "TIME$1\tDURATION\t"),
         (r"\b[0-9]+ ms ago", "TIME ago"),
     ];
-    let mut out = ran.out.split('\n').map(event).collect::<Vec<_>>().join("\n");
+    let mut out = ran.out.clone();
     for (pattern, replacement) in RULES {
         let rule = Regex::new(pattern).expect("the rule is an expression");
         out = rule.replace_all(&out, *replacement).into_owned();
@@ -62,16 +52,6 @@ fn in_order(text: String) -> String {
     let mut lines: Vec<&str> = text.lines().map(str::trim).collect();
     lines.sort_unstable();
     lines.join("\n")
-}
-
-/// Sorts the fields of a JSON event: Kafka writes most of them in the order of a class's methods, which a JVM may change between runs.
-fn event(line: &str) -> String {
-    if !line.starts_with(r#"{"timestamp":"#) {
-        return line.into();
-    }
-    let fields: BTreeMap<String, serde_json::Value> =
-        serde_json::from_str(line).expect("an event is a JSON object");
-    serde_json::to_string(&fields).expect("encode the event")
 }
 
 /// Shows the differences between two results, line by line.

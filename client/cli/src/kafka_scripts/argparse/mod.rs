@@ -24,8 +24,6 @@ pub enum Type {
     Long,
     /// `java.lang.Double`.
     Double,
-    /// One of these integers.
-    Choice(&'static [&'static str]),
     /// One of these words.
     Word(&'static [&'static str]),
 }

@@ -345,7 +345,7 @@ fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
         Type::Text => return Ok(()),
         Type::Short => ("Short", value.parse::<i16>().is_ok()),
         Type::Word(_) => ("String", true),
-        Type::Integer | Type::Choice(_) => ("Integer", value.parse::<i32>().is_ok()),
+        Type::Integer => ("Integer", value.parse::<i32>().is_ok()),
         Type::Long => ("Long", value.parse::<i64>().is_ok()),
         Type::Double => ("Double", value.trim().parse::<f64>().is_ok()),
     };
@@ -360,7 +360,7 @@ fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
         return Err(Invalid::about(arg, &message));
     }
     match arg.kind {
-        Type::Choice(choices) | Type::Word(choices) if !choices.contains(&value) => {
+        Type::Word(choices) if !choices.contains(&value) => {
             let choices = choices.join(",");
             let message = format!("invalid choice: '{value}' (choose from {{{choices}}})");
             Err(Invalid::about(arg, &message))
