@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! workload ─┐                              ┌─► screen (lines, panel)
-//! pace ─────┼─► engine ─► measure, verify ─┼─► result ─► report, compare
+//! pace ─────┼─► engine ─► measure, verify ─┼─► result ─► report
 //! plan ─────┘     ▲                        └─► HDR log, CSV
 //!            machine (environment, the brokers' processes)
 //! ```
@@ -10,8 +10,8 @@
 //! - [`command`]: the commands `sapwood bench …`;
 //! - [`assessment`]: the verdict of `sapwood bench` without a command, and the rules that find a cluster's limit;
 //! - [`engine`]: the threads that write and read, and the clock that they share;
-//! - [`workload`], [`pace`], [`measure`], [`verify`], [`result`], [`report`], [`compare`]: the parts that need no broker, and are tested on
-//!   their own;
+//! - [`workload`], [`pace`], [`measure`], [`verify`], [`result`], [`report`]: the parts that need no
+//!   broker, and are tested on their own;
 //! - [`openmessaging`]: the workload files of OpenMessaging's benchmark;
 //! - [`machine`]: the machine on which a run takes place, and the brokers' processes on it;
 //! - [`kafka_scripts`]: Kafka's own load tools, such as `kafka-producer-perf-test.sh`;
@@ -23,7 +23,6 @@
 pub mod assessment;
 mod clock;
 pub mod command;
-pub mod compare;
 pub mod engine;
 pub mod kafka_scripts;
 pub mod latency;

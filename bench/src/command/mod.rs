@@ -5,17 +5,13 @@
 
 mod args;
 mod assess;
-mod compare;
 mod consume;
 mod e2e;
-mod grade;
-mod max;
 mod outputs;
 mod produce;
 mod queue;
 mod report;
 mod run;
-mod search;
 mod session;
 mod topic;
 
@@ -52,10 +48,6 @@ enum Command {
     E2e(e2e::EndToEnd),
     /// Run an unmodified workload file of OpenMessaging's benchmark
     Run(run::Run),
-    /// Find the highest sustainable rate
-    Max(max::Max),
-    /// Compare two results, and fail if they differ too much
-    Compare(compare::Compare),
     /// Turn a result into a page with charts
     Report(report::Report),
 }
@@ -78,8 +70,6 @@ impl Command {
             Self::Queue(queue) => queue.run(out).await,
             Self::E2e(both) => both.run(out).await,
             Self::Run(run) => run.run(out).await,
-            Self::Max(max) => max.run(out).await,
-            Self::Compare(compare) => compare.run(out),
             Self::Report(report) => report.run(out),
         }
     }

@@ -46,14 +46,9 @@ impl Outputs {
         self.reporting_interval.map_or(usual, |given| given.0).max(Duration::from_millis(100))
     }
 
-    /// Creates the files that are written during the run.
-    pub(super) fn files(&self) -> Result<Files, Failure> {
-        Files::create(self.hdr.as_deref(), self.csv.as_deref())
-    }
-
     /// Returns everything that shows or records the progress.
     pub(super) fn observer(&self) -> Result<Observers, Failure> {
-        let files = self.files()?;
+        let files = Files::create(self.hdr.as_deref(), self.csv.as_deref())?;
         // The panel is drawn on standard error, and progress lines would garble it, so only one of the two is shown.
         let is_terminal = shows_progress() && std::io::stdout().is_terminal();
         let shown: Box<dyn Observer> = match is_terminal && !self.no_panel {

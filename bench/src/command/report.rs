@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use cli::Failure;
 
-use super::compare::read;
 use super::outputs::write;
 use crate::report::{Page, html, markdown, svg};
+use crate::result::StoredResult;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -23,7 +23,10 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let page = Page::of(&read(&self.result)?);
+        let result = StoredResult::read(&self.result).map_err(|what| {
+            Failure::usage(what).advise("`sapwood bench produce --json FILE` writes one")
+        })?;
+        let page = Page::of(&result);
         match self.output.extension().and_then(|ending| ending.to_str()) {
             Some("html" | "htm") => save(out, &self.output, &html(&page)),
             Some("md") => save(out, &self.output, &markdown(&page)),

@@ -63,7 +63,7 @@ impl Run {
         let driver = self.driver()?;
         if workload.producer_rate == 0.0 && workload.phases.is_empty() {
             note(
-                "warning: producerRate 0 is a closed loop here; `sapwood bench max` finds the highest rate",
+                "warning: producerRate 0 is a closed loop here; `sapwood bench` finds the highest rate",
             );
         }
         let records = self.records(&workload)?;

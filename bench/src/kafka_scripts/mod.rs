@@ -11,10 +11,7 @@ use client::Cluster;
 use protocol::ids::TopicName;
 
 /// The load tools.
-pub const SCRIPTS: &[Script] = &[
-    producer_perf::SCRIPT,
-    consumer_perf::SCRIPT,
-];
+pub const SCRIPTS: &[Script] = &[producer_perf::SCRIPT, consumer_perf::SCRIPT];
 
 /// Returns the cluster for these properties.
 fn cluster(config: &Properties) -> Result<Cluster, JavaException> {

@@ -6,6 +6,7 @@
 mod chart;
 mod html;
 mod markdown;
+mod metric;
 mod page;
 mod scale;
 mod svg;

@@ -4,8 +4,8 @@ use cli::output::{Tone, size};
 use serde_json::Value;
 
 use super::chart::Chart;
+use super::metric::{METRICS, Metric};
 use crate::assessment::{Assessment, Headline};
-use crate::compare::{METRICS, Metric};
 use crate::result::StoredResult;
 use crate::wording::{self, records_per_second};
 

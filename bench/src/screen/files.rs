@@ -15,15 +15,11 @@ use crate::engine::Observer;
 use crate::latency::Latencies;
 use crate::measure::{Digest, Interval, Period, QUANTILES, Stats, Total};
 
-/// The output files of a command. They may cover several consecutive runs.
+/// The output files of a run.
 #[derive(Default)]
 pub(crate) struct Files {
     log: Option<BufWriter<File>>,
     csv: Option<csv::Writer<File>>,
-    /// The start of the current run, counted from the start of the first.
-    began: Duration,
-    /// The end of the latest interval, also counted from the start of the first run.
-    ended: Duration,
 }
 
 impl Files {
@@ -43,15 +39,10 @@ impl Files {
         Ok(files)
     }
 
-    /// Begins another run.
-    pub(crate) fn next_run(&mut self) {
-        self.began = self.ended;
-    }
-
     /// Writes the histograms. The warm-up is omitted, because tools that read the log add up all of its entries.
     fn write_log(&mut self, interval: &Interval) -> Result<(), Failure> {
         let Some(log) = self.log.as_mut().filter(|_| !interval.is_warmup) else { return Ok(()) };
-        let period = Period { began: self.ended - interval.took, ended: self.ended };
+        let period = Period { began: interval.ended - interval.took, ended: interval.ended };
         let stats = &interval.stats;
         for (tag, times) in [
             ("response", &stats.response),
@@ -70,7 +61,7 @@ impl Files {
 
     fn write_csv(&mut self, interval: &Interval) -> Result<(), Failure> {
         let Some(csv) = &mut self.csv else { return Ok(()) };
-        csv.write_record(cells(interval, self.ended)).map_err(|error| write_error(&error))?;
+        csv.write_record(cells(interval)).map_err(|error| write_error(&error))?;
         csv.flush().map_err(|error| write_error(&error))
     }
 }
@@ -79,7 +70,6 @@ impl Observer for Files {
     fn update(&mut self, _: &Interval, _: &Total) {}
 
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure> {
-        self.ended = self.began + interval.ended;
         self.write_log(interval)?;
         self.write_csv(interval)
     }
@@ -158,11 +148,11 @@ fn headings() -> Vec<String> {
     all
 }
 
-fn cells(interval: &Interval, ended: Duration) -> Vec<String> {
+fn cells(interval: &Interval) -> Vec<String> {
     let stats = &interval.stats;
     let rate = |count| format!("{:.1}", interval.per_second(count));
     let mut all = vec![
-        format!("{:.3}", ended.as_secs_f64()),
+        format!("{:.3}", interval.ended.as_secs_f64()),
         interval.is_warmup.to_string(),
         stats.written.records.to_string(),
         stats.written.bytes.to_string(),
@@ -237,23 +227,19 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let (log, csv) = (dir.path().join("x.hlog"), dir.path().join("x.csv"));
         let mut files = Files::create(Some(&log), Some(&csv)).expect("files");
-        for _ in 0..2 {
-            let warmup = Interval { is_warmup: true, ..interval(1) };
-            files.interval(&warmup).expect("it is written");
-            files.interval(&interval(2)).expect("it is written");
-            files.next_run();
-        }
+        let warmup = Interval { is_warmup: true, ..interval(1) };
+        files.interval(&warmup).expect("it is written");
+        files.interval(&interval(2)).expect("it is written");
         let text = std::fs::read(&log).expect("the log");
         let entries = IntervalLogIterator::new(&text).map(|entry| entry.expect("a line"));
         let began = entries.filter_map(|entry| match entry {
             LogEntry::Interval(entry) => Some(entry.start_timestamp().as_secs()),
             _ => None,
         });
-        assert_eq!(began.collect::<Vec<_>>(), [1, 1, 1, 3, 3, 3], "three kinds of latency per run");
+        assert_eq!(began.collect::<Vec<_>>(), [1, 1, 1], "three kinds of latency");
         let rows = std::fs::read_to_string(&csv).expect("the table");
         let heads = rows.lines().skip(1).map(|row| row.splitn(3, ',').take(2).collect::<Vec<_>>());
-        let expected =
-            [["1.000", "true"], ["2.000", "false"], ["3.000", "true"], ["4.000", "false"]];
+        let expected = [["1.000", "true"], ["2.000", "false"]];
         assert_eq!(heads.collect::<Vec<_>>(), expected);
     }
 }

@@ -316,16 +316,6 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
 }
 
 #[test]
-fn a_search_finds_a_sustainable_rate() {
-    let (broker, dir) = stage();
-    let line = ["max", "-t", "t", "--min", "100", "--max", "200", "--probe", "2s", "--p99", "30s"];
-    let printed = bench(&broker, dir.path(), &[&line[..], &["--json", "m.json"]].concat());
-    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
-    assert!(printed.out.contains("highest sustainable rate: "), "{}", printed.out);
-    assert!(result(dir.path(), "m.json")["targetRate"].as_f64() >= Some(100.0));
-}
-
-#[test]
 fn an_interrupted_run_reports_its_results_so_far() {
     let (broker, dir) = stage();
     let at = broker.address().to_string();

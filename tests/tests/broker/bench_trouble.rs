@@ -1,4 +1,4 @@
-//! The load tester under difficult conditions: a slow network, a broker that stops responding, an impatient user.
+//! The load tester under difficult conditions: a slow network, and a broker that stops responding.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -6,15 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
-use sapwood_tests::process::{Child, CmdOutput, Sapwood, sapwood_command, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, wait};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
-
-/// The time limit for any step.
-const LIMIT: Duration = Duration::from_secs(60);
 
 /// A simulated network between clients and a broker.
 struct Network {
@@ -132,25 +129,4 @@ fn waiting_at_the_end_of_a_topic_is_not_measured() {
     assert!(seconds > 0.0 && seconds <= took - 3.0, "{seconds} s of {took} s");
     let rates = all["consumeRate"].as_array().expect("an array");
     assert!(rates.iter().all(|rate| rate.as_f64() > Some(0.0)), "{rates:?}");
-}
-
-#[test]
-fn an_interrupted_search_has_no_result() {
-    let stage = Stage::set();
-    let at = stage.broker.address().to_string();
-    let mut command = sapwood_command().expect("the binary");
-    command.args(["bench", "max", "-t", "t", "--min", "100", "--probe", "1h", "-b", &at]);
-    command.args(["--csv", "m.csv", "--json", "r.json", "--reporting-interval", "100ms"]);
-    let (command, log) = (command.current_dir(stage.dir.path()), stage.dir.path().join("log"));
-    let mut search = Child::start("the search", command, &log).expect("the search starts");
-    let written = || {
-        let rows = std::fs::read_to_string(stage.dir.path().join("m.csv")).unwrap_or_default();
-        (rows.lines().count() > 3).then_some(())
-    };
-    wait::until("some intervals", LIMIT, written).expect("intervals are written");
-    let status = search.stop(LIMIT).expect("the search exits");
-    let output = search.output();
-    assert_eq!(status.code(), Some(1), "{output}");
-    assert!(output.contains("the search was interrupted"), "{output}");
-    assert!(!output.contains("highest") && !stage.dir.path().join("r.json").exists(), "{output}");
 }

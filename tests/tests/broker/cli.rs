@@ -45,7 +45,7 @@ transcripts!(
     settings_come_from_either_client,
     topics_are_made_changed_and_deleted,
     what_is_mistyped_is_named,
-    results_are_compared,
+    bench_explains_its_errors,
 );
 
 #[test]

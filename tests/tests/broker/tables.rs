@@ -86,8 +86,7 @@ const COMMANDS: &[&str] = &[
 
 /// The commands with `--output` that are not checked here, by their first words.
 const UNCHECKED: &[&str] = &[
-    // These have layouts and tests of their own.
-    "bench",
+    // This has a layout and tests of its own.
     "doctor",
     // These print a line for each batch, or commands that must stay in one piece.
     "log dump",

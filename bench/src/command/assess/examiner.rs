@@ -8,7 +8,9 @@ use client::offsets::OffsetAt;
 use protocol::ids::NodeId;
 use serde_json::Value;
 
+use super::grade::Grade;
 use super::scratch_topic::ScratchTopic;
+use super::search::Search;
 use super::survey::Survey;
 use super::trial::{Trial, Watch};
 use super::{Assess, interrupted};
@@ -16,8 +18,6 @@ use crate::assessment::{Arrivals, Assessment, AtHalf, Cause, Limit, Setup, Step}
 use crate::clock::ms;
 use crate::command::args::ProducerArgs;
 use crate::command::consume::consumer_options;
-use crate::command::grade::Grade;
-use crate::command::search::Search;
 use crate::command::session::{Session, run_id};
 use crate::engine::{self, Outcome, Plan, Reading, Subscription, Writing};
 use crate::machine::{Environment, Load};
@@ -149,7 +149,7 @@ impl<'a> Examiner<'a> {
     ) -> Result<(Option<f64>, Trial), Failure> {
         let share = SEARCH_SHARE / STEPS_MAX as f64;
         let length = self.arguments.duration.0.mul_f64(share).max(TRIAL_MIN);
-        let mut search = Search::new(15.0, self.max_rate(), 0.05).leaping_from(1000.0, 4.0);
+        let mut search = Search::up_to(self.max_rate());
         let mut last = None;
         let mut had_second_chance = false;
         while self.steps.len() < STEPS_MAX && self.arrivals.errors == 0 {

@@ -1,11 +1,13 @@
 //! `sapwood bench` without a command: assesses a cluster, or two, in about a minute each.
 //!
-//! An [`Examiner`] searches for the highest sustainable rate, as `bench max` does, and then measures the latencies at half of it. Each
+//! An [`Examiner`] searches for the highest sustainable rate, and then measures the latencies at half of it. Each
 //! rate is a [`Trial`](trial::Trial) with readers, on a [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A
 //! [`Survey`](survey::Survey) of the brokers tells how much it may write, and what held it back.
 
 mod examiner;
+mod grade;
 mod scratch_topic;
+mod search;
 mod survey;
 mod trial;
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use cli::Failure;
 
+use super::grade::{Grade, p99};
 use super::survey::Survey;
 use crate::assessment::{Evidence, Step};
 use crate::clock::ms;
-use crate::command::grade::{Grade, p99};
 use crate::engine::{OMITTED, Observer, Outcome, Plan};
 use crate::machine::{Counters, Load, LocalBrokers};
 use crate::measure::{Interval, Total};

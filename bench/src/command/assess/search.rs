@@ -1,5 +1,14 @@
 //! A search for the highest rate that a cluster sustains: multiplies the rate until it is too high, then bisects the range.
 
+/// The lowest rate to try, in records per second.
+const RATE_MIN: f64 = 15.0;
+/// The first rate to try.
+const FIRST_RATE: f64 = 1000.0;
+/// The factor between two rates, until one is sustained and another is not.
+const FACTOR: f64 = 4.0;
+/// The relative difference between a sustained and an exceeded rate at which the search ends.
+const PRECISION: f64 = 0.05;
+
 /// The state of a search.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Search {
@@ -7,25 +16,13 @@ pub(super) struct Search {
     sustained: Option<f64>,
     /// The lowest rate that was not sustained.
     exceeded: Option<f64>,
-    min: f64,
     max: f64,
-    /// The first rate to try.
-    start: f64,
-    /// The factor between two rates, until one is sustained and another is not.
-    leap: f64,
-    /// The search ends when the relative difference between `sustained` and `exceeded` is at most this value.
-    precision: f64,
 }
 
 impl Search {
-    /// Creates a search that starts at `min`, and doubles the rate.
-    pub(super) fn new(min: f64, max: f64, precision: f64) -> Self {
-        Self { sustained: None, exceeded: None, min, max, start: min, leap: 2.0, precision }
-    }
-
-    /// Starts at another rate, and leaps up or down from it by this factor.
-    pub(super) fn leaping_from(self, start: f64, leap: f64) -> Self {
-        Self { start, leap, ..self }
+    /// Creates a search that tries no rate above `max`.
+    pub(super) fn up_to(max: f64) -> Self {
+        Self { sustained: None, exceeded: None, max }
     }
 
     /// Lowers the highest rate to try.
@@ -36,14 +33,14 @@ impl Search {
     /// Returns the next rate to try, or `None` when the search is over.
     pub(super) fn next(&self) -> Option<f64> {
         let rate = match (self.sustained, self.exceeded) {
-            (None, None) => Some(self.start),
+            (None, None) => Some(FIRST_RATE),
             (None, Some(exceeded)) => {
-                (exceeded > self.min).then(|| (exceeded / self.leap).max(self.min))
+                (exceeded > RATE_MIN).then(|| (exceeded / FACTOR).max(RATE_MIN))
             }
             (Some(sustained), _) if sustained >= self.max => None,
-            (Some(sustained), None) => Some(sustained * self.leap),
+            (Some(sustained), None) => Some(sustained * FACTOR),
             (Some(sustained), Some(exceeded)) => {
-                let is_near = exceeded / sustained <= 1.0 + self.precision;
+                let is_near = exceeded / sustained <= 1.0 + PRECISION;
                 (!is_near).then(|| (sustained * exceeded).sqrt())
             }
         };
@@ -84,24 +81,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_limit_is_found_to_the_precision_and_in_a_few_steps(limit in 1_000.0f64..2_000_000.0) {
-            let steps = steps_to_find(limit, Search::new(1_000.0, 2_000_000.0, 0.05));
-            prop_assert!(steps < 20, "{steps}");
-        }
-
-        #[test]
-        fn a_leaping_search_finds_a_limit_on_either_side_of_its_start(limit in 10.0f64..4e6) {
-            let steps = steps_to_find(limit, Search::new(10.0, 1e9, 0.05).leaping_from(1_000.0, 4.0));
+        fn a_leaping_search_finds_a_limit_on_either_side_of_its_start(limit in RATE_MIN..4e6) {
+            let steps = steps_to_find(limit, Search::up_to(1e9));
             prop_assert!(steps <= 12, "{steps}");
         }
     }
 
     #[test]
     fn a_search_ends_if_no_rate_or_every_rate_is_sustained() {
-        let mut none = Search::new(1_000.0, 8_000.0, 0.05);
-        none.record(1_000.0, false);
+        let mut none = Search::up_to(8_000.0);
+        while let Some(rate) = none.next() {
+            none.record(rate, false);
+        }
         assert_eq!((none.next(), none.found()), (None, None));
-        let mut all = Search::new(1_000.0, 8_000.0, 0.05);
+        let mut all = Search::up_to(8_000.0);
         while let Some(rate) = all.next() {
             all.record(rate, true);
         }
