@@ -49,8 +49,8 @@ def dump(trial):
     file = trial.directory / "dump"
     found = {}
     steps = {
-        "bench produce": ["bench", "produce", "-t", "from", "-n", count, "-s", SIZE, "--no-panel"],
-        "bench consume": ["bench", "consume", "-t", "from", "-n", count, "--no-panel"],
+        "bench produce": ["bench", "produce", "-t", "from", "-n", count, "-s", SIZE],
+        "bench consume": ["bench", "consume", "-t", "from", "-n", count],
         "topic dump": ["topic", "dump", "from", "--file", file],
         "topic load": ["topic", "load", "to", "--file", file],
     }

@@ -14,6 +14,9 @@ use crate::workload::{Content, Keys, Sizes, Workload};
 /// The duration of a run that has no other limit.
 pub(super) const DURATION: Duration = Duration::from_secs(30);
 
+/// The heading in `--help` of the flags that few users need.
+pub(super) const ADVANCED: &str = "Advanced";
+
 /// The limits of a run.
 #[derive(Clone, Copy, Debug, Args)]
 pub(super) struct Extent {
@@ -45,17 +48,14 @@ pub(super) struct RecordArgs {
     #[arg(long, value_name = "KEYS", default_value = "none")]
     key: Keys,
     /// Number of headers per record
-    #[arg(long, value_name = "N", default_value_t = 0)]
+    #[arg(long, value_name = "N", default_value_t = 0, help_heading = ADVANCED)]
     headers: usize,
     /// Send random lines of this file
-    #[arg(long, value_name = "FILE", conflicts_with = "entropy")]
+    #[arg(long, value_name = "FILE", conflicts_with = "entropy", help_heading = ADVANCED)]
     payload_file: Option<PathBuf>,
     /// Fraction of random bytes, from 0 (compresses to almost nothing) to 1 (does not compress)
-    #[arg(long, value_name = "SHARE", default_value_t = 1.0)]
+    #[arg(long, value_name = "SHARE", default_value_t = 1.0, help_heading = ADVANCED)]
     entropy: f64,
-    /// Random seed: the same number produces the same records
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    seed: u64,
 }
 
 /// The options of producers.
@@ -76,12 +76,14 @@ pub(super) struct ProducerArgs {
     batch: Option<Bytes>,
     /// Maximum number of in-flight requests per broker [default: 5]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(help_heading = ADVANCED)]
     in_flight: Option<u32>,
     /// Size of each producer's buffer [default: 32MiB]
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", help_heading = ADVANCED)]
     buffer: Option<Bytes>,
     /// Let brokers detect duplicates [default: true with --acks all]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
+    #[arg(help_heading = ADVANCED)]
     idempotent: Option<bool>,
     /// Write in transactions of this many milliseconds; 0 gives each record its own transaction, one after the other
     #[arg(long, value_name = "MS")]
@@ -110,13 +112,7 @@ impl RecordArgs {
             .because(format!("verification needs {SEAL_LEN} bytes per record"))
             .advise(format!("--size {SEAL_LEN}")));
         }
-        Ok(Workload {
-            sizes: self.size,
-            keys: self.key,
-            content,
-            headers: self.headers,
-            seed: self.seed,
-        })
+        Ok(Workload { sizes: self.size, keys: self.key, content, headers: self.headers })
     }
 }
 

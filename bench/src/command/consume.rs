@@ -10,10 +10,10 @@ use client::consumer::{ConsumerOptions, Isolation};
 use client::offsets::OffsetAt;
 use protocol::ids::TopicName;
 
-use super::args::Extent;
+use super::args::{ADVANCED, Extent};
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
-use super::topic::TopicArgs;
+use super::topic::require;
 use crate::engine::{Plan, Reading, Subscription};
 
 /// The maximum number of records per poll.
@@ -22,8 +22,9 @@ const POLL_RECORDS: usize = 10_000;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(super) struct Consume {
-    #[command(flatten)]
-    topic: TopicArgs,
+    /// The topic
+    #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
+    topic: String,
     /// Read as members of this group [default: a new group]
     #[arg(short, long, value_name = "GROUP", conflicts_with = "assign", add = complete::groups())]
     group: Option<String>,
@@ -34,7 +35,7 @@ pub(super) struct Consume {
     #[arg(short, long, value_name = "N", default_value_t = 1)]
     clients: usize,
     /// Position to start at, unless the group has committed offsets
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = ADVANCED)]
     from: From,
     /// Skip records of transactions that are not committed
     #[arg(long)]
@@ -43,11 +44,8 @@ pub(super) struct Consume {
     #[arg(long)]
     verify: bool,
     /// Stop when no records arrive for this time
-    #[arg(long, alias = "patience", value_name = "TIME", default_value = "10s")]
+    #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
-    /// Maximum size of a response per partition [default: 1MiB]
-    #[arg(long, value_name = "SIZE")]
-    fetch_max: Option<crate::quantity::Bytes>,
     #[command(flatten)]
     extent: Extent,
     #[command(flatten)]
@@ -74,7 +72,7 @@ impl Consume {
         }
         let options = self.options()?;
         let mut session = Session::open(&self.brokers).await?;
-        let topic = self.topic.require(&session.cluster).await?;
+        let topic = require(&session.cluster, &self.topic).await?;
         let is_from_start =
             self.from == From::Start && !self.has_committed(&session, &topic).await?;
         let run = run_id();
@@ -121,11 +119,7 @@ impl Consume {
         };
         // Verification implies read_committed, so that records of aborted transactions are skipped.
         let only_committed = self.read_committed || self.verify;
-        let mut options = consumer_options(&self.brokers, reset, only_committed)?;
-        if let Some(bytes) = self.fetch_max {
-            options.partition_bytes_max = bytes.0;
-        }
-        Ok(options)
+        consumer_options(&self.brokers, reset, only_committed)
     }
 }
 

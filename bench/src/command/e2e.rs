@@ -6,7 +6,7 @@ use clap::Args;
 use cli::{BrokerArgs, DurationArg, Failure};
 use client::offsets::OffsetAt;
 
-use super::args::{DURATION, Extent, ProducerArgs, RecordArgs};
+use super::args::{ADVANCED, DURATION, Extent, ProducerArgs, RecordArgs};
 use super::consume::consumer_options;
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
@@ -17,8 +17,6 @@ use crate::quantity::Rate;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(super) struct EndToEnd {
-    #[command(flatten)]
-    topic: TopicArgs,
     /// Total records per second across all producers, or max for no limit
     #[arg(short, long, value_name = "RATE", default_value = "1000")]
     rate: Rate,
@@ -32,10 +30,12 @@ pub(super) struct EndToEnd {
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
     /// Time to wait for records that were written but not read yet
-    #[arg(long, alias = "patience", value_name = "TIME", default_value = "10s")]
+    #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
     #[command(flatten)]
     extent: Extent,
+    #[command(flatten)]
+    topic: TopicArgs,
     #[command(flatten)]
     records: RecordArgs,
     #[command(flatten)]

@@ -21,6 +21,8 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use cli::Failure;
 
+use args::ADVANCED;
+
 /// Load-test any broker that speaks Kafka's protocol
 ///
 /// Without a command, it tests the cluster for about a minute, with topics of its own that it removes. It shows the highest sustainable
@@ -29,6 +31,7 @@ use cli::Failure;
 #[command(args_conflicts_with_subcommands = true)]
 // Only some of the subcommands take a cluster, so they do not inherit its flags.
 #[command(mut_args(|flag| flag.global(false)))]
+#[command(mut_subcommands(list_advanced_flags_last))]
 pub struct Bench {
     #[command(subcommand)]
     command: Option<Command>,
@@ -73,4 +76,15 @@ impl Command {
             Self::Report(report) => report.run(out),
         }
     }
+}
+
+/// Moves the advanced flags to the end, because `--help` orders its headings by their first flags.
+fn list_advanced_flags_last(mut command: clap::Command) -> clap::Command {
+    let flags = command.get_arguments().filter(|flag| flag.get_help_heading() == Some(ADVANCED));
+    let ids: Vec<clap::Id> = flags.map(|flag| flag.get_id().clone()).collect();
+    for id in ids {
+        // `mut_arg` removes the flag, and appends it again.
+        command = command.mut_arg(id, |flag| flag);
+    }
+    command
 }

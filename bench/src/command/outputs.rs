@@ -9,6 +9,7 @@ use cli::terminal::shows_progress;
 use cli::{DurationArg, Failure};
 use serde_json::Value;
 
+use super::args::ADVANCED;
 use crate::engine::Observer;
 use crate::report::{Page, html};
 use crate::result::StoredResult;
@@ -28,14 +29,11 @@ pub(super) struct Outputs {
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
     /// Write the histograms of each interval, in the log format of HdrHistogram
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = ADVANCED)]
     hdr: Option<PathBuf>,
     /// Time between two reports [default: 5s, or 1s with --html]
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", help_heading = ADVANCED)]
     reporting_interval: Option<DurationArg>,
-    /// Print lines instead of a panel, even on a terminal
-    #[arg(long)]
-    no_panel: bool,
 }
 
 impl Outputs {
@@ -51,10 +49,8 @@ impl Outputs {
         let files = Files::create(self.hdr.as_deref(), self.csv.as_deref())?;
         // The panel is drawn on standard error, and progress lines would garble it, so only one of the two is shown.
         let is_terminal = shows_progress() && std::io::stdout().is_terminal();
-        let shown: Box<dyn Observer> = match is_terminal && !self.no_panel {
-            true => Box::new(Panel::new()),
-            false => Box::new(Lines),
-        };
+        let shown: Box<dyn Observer> =
+            if is_terminal { Box::new(Panel::new()) } else { Box::new(Lines) };
         Ok(Observers(vec![Box::new(files), shown]))
     }
 

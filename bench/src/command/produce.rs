@@ -15,8 +15,6 @@ use crate::quantity::Rate;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(super) struct Produce {
-    #[command(flatten)]
-    topic: TopicArgs,
     /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed rate, latency is measured from each
     /// record's scheduled send time
     #[arg(short, long, value_name = "RATE", default_value = "max")]
@@ -29,6 +27,8 @@ pub(super) struct Produce {
     verify: bool,
     #[command(flatten)]
     extent: Extent,
+    #[command(flatten)]
+    topic: TopicArgs,
     #[command(flatten)]
     records: RecordArgs,
     #[command(flatten)]

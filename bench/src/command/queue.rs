@@ -10,15 +10,18 @@ use client::admin::{Admin, ConfigChange, Resource};
 use client::share::ShareOptions;
 use serde_json::json;
 
-use super::args::Extent;
+use super::args::{ADVANCED, Extent};
 use super::outputs;
 use super::session::{Session, run_id};
-use super::topic::TopicArgs;
+use super::topic::require;
 use crate::queue::{Count, Crew, Drain, Progress};
 
 /// The arguments.
 #[derive(Debug, Args)]
 pub(super) struct Queue {
+    /// The topic
+    #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
+    topic: String,
     /// Read as members of this share group [default: a new group that starts at the first record, and is deleted afterwards]
     #[arg(short, long, value_name = "GROUP", add = complete::groups())]
     group: Option<String>,
@@ -35,15 +38,13 @@ pub(super) struct Queue {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     take: Option<i32>,
     /// Stop when no records are processed for this time
-    #[arg(long, value_name = "TIME", default_value = "10s")]
+    #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
     /// Write the result as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     #[command(flatten)]
     extent: Extent,
-    #[command(flatten)]
-    topic: TopicArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -54,8 +55,8 @@ type Sample = (Instant, Count);
 impl Queue {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut session = Session::open(&self.brokers).await?;
-        let (topic, admin) =
-            (self.topic.require(&session.cluster).await?, Admin::new(session.cluster.clone()));
+        let topic = require(&session.cluster, &self.topic).await?;
+        let admin = Admin::new(session.cluster.clone());
         let group =
             self.group.clone().unwrap_or_else(|| format!("sapwood-bench-{:016x}", run_id()));
         let settings = [("share.auto.offset.reset".to_owned(), "earliest".to_owned())]

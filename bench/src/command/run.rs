@@ -13,7 +13,7 @@ use client::offsets::OffsetAt;
 use client::settings::{InvalidSetting, Settings};
 use protocol::ids::TopicName;
 
-use super::args::ProducerArgs;
+use super::args::{ADVANCED, ProducerArgs};
 use super::consume::consumer_options;
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
@@ -43,7 +43,7 @@ pub(super) struct Run {
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = key_value)]
     set: Vec<(String, String)>,
     /// Do not delete the topics after the run
-    #[arg(long)]
+    #[arg(long, help_heading = ADVANCED)]
     keep_topics: bool,
     #[command(flatten)]
     producer: ProducerArgs,
@@ -120,7 +120,7 @@ impl Run {
             None => Content::Generated { entropy: 1.0 },
         };
         let sizes = Sizes::Fixed(workload.message_size.max(1));
-        Ok(Workload { sizes, keys: workload.keys(), content, headers: 0, seed: 1 })
+        Ok(Workload { sizes, keys: workload.keys(), content, headers: 0 })
     }
 
     fn plan(

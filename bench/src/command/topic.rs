@@ -9,6 +9,8 @@ use client::{Cluster, Error};
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
+use super::args::ADVANCED;
+
 /// The topic, and the settings to use if it has to be created.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Topic")]
@@ -24,16 +26,17 @@ pub(super) struct TopicArgs {
     replicas: Option<i16>,
     /// Topic configuration if the topic is created; may be given more than once
     #[arg(long = "topic-config", value_name = "KEY=VALUE", value_parser = setting)]
+    #[arg(help_heading = ADVANCED)]
     configs: Vec<(String, String)>,
     /// Do not create the topic
-    #[arg(long)]
+    #[arg(long, help_heading = ADVANCED)]
     no_create: bool,
 }
 
 impl TopicArgs {
     /// Returns the topic, and creates it if necessary.
     pub(super) async fn ensure(&self, cluster: &Cluster) -> Result<TopicName, Failure> {
-        let name = self.name()?;
+        let name = parse_name(&self.topic)?;
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::one(&name))).await?;
         if view.topics.contains_key(&name) {
             return Ok(name);
@@ -53,25 +56,24 @@ impl TopicArgs {
         create(cluster, &[topic]).await?;
         Ok(name)
     }
+}
 
-    /// Returns the topic, and fails if it does not exist.
-    pub(super) async fn require(&self, cluster: &Cluster) -> Result<TopicName, Failure> {
-        let name = self.name()?;
-        // Only a lost broker is worth another attempt. A missing topic fails at once.
-        let attempt = || async {
-            match cluster.require(std::slice::from_ref(&name)).await {
-                Err(error) if error.kind() == Kind::Unreachable => Err(error),
-                answered => Ok(answered),
-            }
-        };
-        cluster.retrying(attempt).await??;
-        Ok(name)
-    }
+/// Returns the name of a topic, and fails if the topic does not exist.
+pub(super) async fn require(cluster: &Cluster, topic: &str) -> Result<TopicName, Failure> {
+    let name = parse_name(topic)?;
+    // Only a lost broker is worth another attempt. A missing topic fails at once.
+    let attempt = || async {
+        match cluster.require(std::slice::from_ref(&name)).await {
+            Err(error) if error.kind() == Kind::Unreachable => Err(error),
+            answered => Ok(answered),
+        }
+    };
+    cluster.retrying(attempt).await??;
+    Ok(name)
+}
 
-    fn name(&self) -> Result<TopicName, Failure> {
-        let text = &self.topic;
-        TopicName::new(text).map_err(|error| Failure::usage(format!("{text:?}: {error}")))
-    }
+fn parse_name(text: &str) -> Result<TopicName, Failure> {
+    TopicName::new(text).map_err(|error| Failure::usage(format!("{text:?}: {error}")))
 }
 
 /// Creates topics, and waits until they appear in the metadata, since Kafka's brokers learn of them with a short delay.

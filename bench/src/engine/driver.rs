@@ -249,8 +249,7 @@ mod tests {
     fn slot(share: ProducerShare) -> ProducerSlot {
         let nowhere = ClusterOptions::new(vec![Address::new("127.0.0.1", 1)]);
         let content = Content::Generated { entropy: 0.0 };
-        let workload =
-            Workload { sizes: Sizes::Fixed(1), keys: Keys::None, content, headers: 0, seed: 1 };
+        let workload = Workload { sizes: Sizes::Fixed(1), keys: Keys::None, content, headers: 0 };
         let topic = TopicName::new("t").expect("a valid name");
         ProducerSlot {
             producer: Producer::new(Cluster::lazily(nowhere), ProducerOptions::default())

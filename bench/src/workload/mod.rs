@@ -1,7 +1,7 @@
 //! A workload: the records to send, without their rate and destination.
 //!
-//! The seed determines all records: two runs of the same workload send the same records, so their results can be
-//! compared across brokers.
+//! The random seed is fixed: two runs of the same workload send the same records, so their results
+//! can be compared across brokers.
 
 mod content;
 mod keys;
@@ -16,6 +16,9 @@ pub use content::{Content, Pool};
 pub use keys::Keys;
 pub use sizes::Sizes;
 
+/// The seed of all random choices.
+const SEED: u64 = 1;
+
 /// The properties of a load's records.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Workload {
@@ -27,8 +30,6 @@ pub struct Workload {
     pub content: Content,
     /// The number of headers per record.
     pub headers: usize,
-    /// The random seed.
-    pub seed: u64,
 }
 
 /// The key and the value of a record.
@@ -62,13 +63,13 @@ impl Workload {
 
     /// Returns the data from which all producers take their values.
     pub fn pool(&self) -> Pool {
-        self.content.pool(self.sizes.max(), self.seed)
+        self.content.pool(self.sizes.max(), SEED)
     }
 
     /// Returns the source of records for the producer with this number.
     pub fn source(&self, producer: u32, pool: &Pool) -> Source {
         // Adjacent seeds must not produce similar streams; seed_from_u64 mixes them.
-        let mut rng = SmallRng::seed_from_u64(self.seed ^ (u64::from(producer) << 32));
+        let mut rng = SmallRng::seed_from_u64(SEED ^ (u64::from(producer) << 32));
         let pool = pool.at_random_position(&mut rng);
         Source { sizes: self.sizes, keys: self.keys.sequence(), pool, rng }
     }
@@ -96,10 +97,10 @@ impl Source {
 mod tests {
     use super::*;
 
-    fn workload(seed: u64) -> Workload {
+    fn workload() -> Workload {
         let sizes = "10:2000".parse().expect("sizes");
         let keys = "zipf:50".parse().expect("keys");
-        Workload { sizes, keys, content: Content::Generated { entropy: 0.5 }, headers: 2, seed }
+        Workload { sizes, keys, content: Content::Generated { entropy: 0.5 }, headers: 2 }
     }
 
     fn first(workload: &Workload, producer: u32) -> Vec<Generated> {
@@ -108,22 +109,21 @@ mod tests {
     }
 
     #[test]
-    fn the_seed_determines_the_records() {
-        assert_eq!(first(&workload(1), 3), first(&workload(1), 3));
-        assert_ne!(first(&workload(1), 3), first(&workload(2), 3));
-        assert_ne!(first(&workload(1), 3), first(&workload(1), 4), "producers differ too");
+    fn every_run_sends_the_same_records() {
+        assert_eq!(first(&workload(), 3), first(&workload(), 3));
+        assert_ne!(first(&workload(), 3), first(&workload(), 4), "producers differ");
     }
 
     #[test]
     fn given_values_determine_the_mean_size() {
         let content = Content::Given(vec![Bytes::from_static(b"ten bytes."), Bytes::new()]);
-        assert_eq!(Workload { content, ..workload(1) }.mean_size(), 5.0);
-        assert_eq!(workload(1).mean_size(), 1005.0, "otherwise the size range does");
+        assert_eq!(Workload { content, ..workload() }.mean_size(), 5.0);
+        assert_eq!(workload().mean_size(), 1005.0, "otherwise the size range does");
     }
 
     #[test]
     fn every_record_has_the_headers_that_were_asked_for() {
-        let names: Vec<Bytes> = workload(1).headers().into_iter().map(|h| h.key).collect();
+        let names: Vec<Bytes> = workload().headers().into_iter().map(|h| h.key).collect();
         assert_eq!(names, ["header-0", "header-1"]);
     }
 }

@@ -108,7 +108,7 @@ fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
     stage.fill();
     stage.network.left.store(1_500_000, Ordering::Relaxed);
     let line = ["consume", "-t", "t", "--assign", "--verify", "--idle-timeout", "2s"];
-    let output = stage.bench(&[&line[..], &["--fetch-max", "100KB"]].concat());
+    let output = stage.bench(&[&line[..], &["-X", "max.partition.fetch.bytes=100000"]].concat());
     assert_eq!(output.code, Some(1), "{}", output.out);
     assert!(output.err.contains("left unread"), "{}", output.err);
     assert!(output.out.contains("lost unknown (not all records were read)"), "{}", output.out);

@@ -58,9 +58,9 @@ pub(super) struct Assess {
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     #[command(flatten)]
-    records: RecordArgs,
-    #[command(flatten)]
     brokers: BrokerArgs,
+    #[command(flatten)]
+    records: RecordArgs,
 }
 
 impl Assess {

@@ -54,8 +54,7 @@ fn plan() -> Plan {
 /// Like `plan`, but also writes for a minute.
 fn writing_plan() -> Plan {
     let content = Content::Generated { entropy: 1.0 };
-    let workload =
-        Workload { sizes: Sizes::Fixed(100), keys: Keys::None, content, headers: 0, seed: 1 };
+    let workload = Workload { sizes: Sizes::Fixed(100), keys: Keys::None, content, headers: 0 };
     let writing = Writing {
         workload,
         rate: Rate::PerSecond(1000.0),
