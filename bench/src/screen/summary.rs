@@ -152,11 +152,8 @@ fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
              in this client's own queue; use --rate to measure what users would see"
         )?;
     }
-    if cli::BUILD != "release" {
-        writeln!(
-            out,
-            "debug build: the results are not representative; build with --release to measure"
-        )?;
+    if let Some(note) = cli::unoptimized_note() {
+        writeln!(out, "{note}")?;
     }
     if outcome.end == End::Interrupted {
         writeln!(out, "interrupted: the results are partial")?;

@@ -68,6 +68,10 @@ async fn serve(
         dir,
         members: members.iter().map(|it| (it.address().to_string(), it.pid())).collect(),
     };
+    // The brokers run with `--quiet`, so they do not repeat this.
+    if let Some(text) = cli::unoptimized_note() {
+        note(text);
+    }
     print!("{banner}");
     let demo = options.demo.then(|| Demo::begin(members.iter().map(Member::address).collect()));
     let outcome = tokio::select! {

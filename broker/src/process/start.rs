@@ -269,6 +269,9 @@ async fn run_until_asked(
     allocator::purge_when_scarce(running.memory_bytes());
     // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
     let _watchdog = supervisor::watchdog();
+    if let Some(text) = cli::unoptimized_note() {
+        note(text);
+    }
     let demo = announce(&running);
     let why = tokio::select! {
         why = stop.recv() => why,

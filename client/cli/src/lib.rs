@@ -115,3 +115,11 @@ fn report(failure: &Failure) -> ExitCode {
 
 /// The kind of this build: `release` if it is optimized, otherwise `debug`.
 pub const BUILD: &str = env!("SAPWOOD_BUILD");
+
+/// Returns the note that brokers and load tests print if this build is not optimized.
+pub fn unoptimized_note() -> Option<&'static str> {
+    if BUILD == "release" {
+        return None;
+    }
+    Some("This build is not optimized. To measure or deploy Sapwood, use `cargo build --release`.")
+}

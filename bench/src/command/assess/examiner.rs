@@ -312,8 +312,8 @@ impl<'a> Examiner<'a> {
         if let Some(grade) = at_half.filter(|grade| **grade != Grade::Sustained) {
             notes.push(format!("Half of the rate was not sustained in a longer run: {grade}."));
         }
-        if cli::BUILD != "release" {
-            notes.push("This is a debug build: build with --release to measure.".to_owned());
+        if let Some(note) = cli::unoptimized_note() {
+            notes.push(note.to_owned());
         }
         notes
     }
