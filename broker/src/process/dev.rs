@@ -36,7 +36,7 @@ pub struct DevOptions {
     /// Reject unknown topics instead of creating them on first use
     #[arg(long)]
     pub no_auto_create: bool,
-    /// Run a sample pipeline: five hosts ship JSON logs to the topic "demo-logs", and two groups read them
+    /// Run a sample web shop: JSON logs with two consumer groups, orders with a schema, and a queue of emails
     #[arg(long)]
     pub demo: bool,
     /// Set a configuration key, as in server.properties; schema.registry.listener=HOST:PORT moves the schema registry from port 8081

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use sapwood_tests::fixtures::laptop::Laptop;
-use sapwood_tests::fixtures::readme::{Reader, modes};
+use sapwood_tests::fixtures::readme::{Reader, check_build_note, modes};
 use sapwood_tests::process::{http, wait};
 use serde_json::Value;
 
@@ -23,36 +23,65 @@ fn the_commands_of_the_readme_work_with_each_mode_after_each_other() {
     }
 }
 
+/// [`Reader::visit`] checks the same for each mode of `dev`.
+#[test]
+fn a_server_says_once_that_it_is_not_optimized() {
+    let laptop = Laptop::with_free_ports();
+    let flags = format!("--listen {} --dir data --override http.listener=", laptop.address());
+    let server = laptop.spawn(&format!("sapwood server start {flags}"));
+    let serves = || server.output().contains("serves on").then_some(());
+    wait::until("the server", LIMIT, serves).expect("it serves");
+    check_build_note(&laptop, &server.output());
+}
+
 /// Runs a command, and returns the rows of its table.
 fn rows(laptop: &Laptop, words: &str) -> Vec<Value> {
     let output = laptop.run(&format!("sapwood {words} -o json 2>/dev/null"));
     serde_json::from_str(&output).unwrap_or_else(|_| panic!("{words}: {output}"))
 }
 
-/// Waits until a command prints two rows, and both meet the condition.
-fn await_two(laptop: &Laptop, words: &str, is_met: impl Fn(&Value) -> bool) {
-    let met = wait::until_slowly(words, LIMIT, || {
-        let rows = rows(laptop, words);
-        (rows.len() == 2 && rows.iter().all(&is_met)).then_some(())
+/// Waits until the demo's three groups exist, and each meets the condition.
+fn await_groups(laptop: &Laptop, is_met: impl Fn(&Value) -> bool) {
+    let met = wait::until_slowly("the groups", LIMIT, || {
+        let groups = rows(laptop, "group lag");
+        (groups.len() == 3 && groups.iter().all(&is_met)).then_some(())
     });
-    assert!(met.is_ok(), "{:?}", rows(laptop, words));
+    assert!(met.is_ok(), "{:?}", rows(laptop, "group lag"));
+}
+
+/// Waits for a record in this topic, and returns its value. `flags` are those of `topic consume`.
+fn first_value(laptop: &Laptop, topic: &str, flags: &str) -> Value {
+    let command = format!("sapwood topic consume {topic} -o start -n 1 {flags} 2>/dev/null");
+    let output = laptop.run(&command);
+    serde_json::from_str(&output).expect(&output)
 }
 
 #[test]
 fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_lag() {
     let laptop = Laptop::with_free_ports();
-    laptop.start("dev --demo").stop();
+    let demo = laptop.start("dev --demo --override schema.registry.enable=false");
+    assert!(first_value(&laptop, "demo-orders", "--raw")["customer"].is_string());
+    demo.stop();
+
     let demo = laptop.start("dev --demo");
-    await_two(&laptop, "group lag", |group| {
-        group["members"] == 1 && group["lag"].as_i64() > Some(0) && group["pace"] == "reading"
+    await_groups(&laptop, |group| {
+        let is_behind = group["lag"].as_i64() > Some(0) && group["pace"] == "reading";
+        group["members"] == 1 && (is_behind || group["group"] == "demo-mailer")
     });
+    assert!(first_value(&laptop, "dlq.demo-emails", "")["to"].is_string());
+    // The orders of the first run are JSON. The newest is Avro, which begins with a zero byte.
+    let newest = "sapwood topic consume demo-orders -o -1 -n 1";
+    let is_avro = || laptop.run(&format!("{newest} --raw | od -An -tx1")).contains(" 00 00 00 00");
+    wait::until_slowly("an order in Avro", LIMIT, || is_avro().then_some(())).expect("an order");
+    assert!(laptop.run(newest).contains(r#""shipping":"#));
+    assert_eq!(rows(&laptop, "schema list --versions").len(), 2);
     laptop.run("sapwood topic consume demo-counts --read-committed -o start -n 1");
     let errors = laptop.run("sapwood client list --errors");
     assert!(!errors.contains("TOPIC_ALREADY_EXISTS"), "{errors}");
     demo.stop();
 
     let _dev = laptop.start("dev");
-    await_two(&laptop, "group lag", |group| group["members"] == 0 && group["lag"] == 0);
+    await_groups(&laptop, |group| group["members"] == 0 && group["lag"] == 0);
     // One partition has the events of one host.
     let events = laptop.run("sapwood topic consume demo-logs -p 4 -o start -e 2>/dev/null");
     let events: Vec<Value> = events.lines().map(|it| serde_json::from_str(it).expect(it)).collect();
@@ -80,6 +109,7 @@ fn the_demo_does_not_write_to_a_topic_of_the_user() {
     assert!(output.contains("is not the demo's") && output.ends_with("code 1\n"), "{output}");
     let _dev = laptop.start("dev");
     assert_eq!(laptop.run("sapwood topic consume demo-logs -e 2>/dev/null"), "mine\n");
+    assert_eq!(laptop.run("sapwood topic list -o name"), "demo-logs\n");
 }
 
 #[test]

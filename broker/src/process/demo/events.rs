@@ -18,6 +18,11 @@ pub(super) static HOSTS: [Host; 5] = [
     Host { name: "db-1", service: "postgres", rate: 0.8, event: query },
 ];
 
+pub(super) const CUSTOMERS: [&str; 7] =
+    ["ada", "grace", "edsger", "barbara", "alan", "margaret", "donald"];
+pub(super) const PRODUCTS: [&str; 5] =
+    ["oak-plank", "walnut-board", "chisel-set", "linseed-oil", "hand-saw"];
+
 /// Each period of this many seconds has one incident.
 const INCIDENT_PERIOD: i64 = 600;
 
@@ -107,7 +112,7 @@ struct Event {
 }
 
 fn request(level: Level, dice: &mut Dice) -> Event {
-    let item = dice.pick(&["oak-plank", "walnut-board", "chisel-set", "linseed-oil", "hand-saw"]);
+    let item = dice.pick(&PRODUCTS);
     let (method, path, status, millis) = match (level, dice.below(4)) {
         (Level::Error, _) => ("POST", "/checkout".into(), 504, 5_000 + dice.below(20)),
         (Level::Warn, _) => ("GET", format!("/images/{item}.webp"), 404, 1 + dice.below(4)),
@@ -158,7 +163,7 @@ fn query(level: Level, dice: &mut Dice) -> Event {
 }
 
 fn user(dice: &mut Dice) -> String {
-    let name = dice.pick(&["ada", "grace", "edsger", "barbara", "alan", "margaret", "donald"]);
+    let name = dice.pick(&CUSTOMERS);
     format!(r#""user":{{"name":"{name}"}}"#)
 }
 
@@ -167,7 +172,7 @@ fn duration(millis: u64) -> String {
 }
 
 /// Numbers that look random, but follow from a seed (SplitMix64).
-struct Dice(u64);
+pub(super) struct Dice(pub(super) u64);
 
 impl Dice {
     fn roll(&mut self) -> u64 {
@@ -177,11 +182,11 @@ impl Dice {
         mixed ^ (mixed >> 31)
     }
 
-    fn below(&mut self, limit: u64) -> u64 {
+    pub(super) fn below(&mut self, limit: u64) -> u64 {
         self.roll() % limit
     }
 
-    fn pick(&mut self, choices: &[&'static str]) -> &'static str {
+    pub(super) fn pick(&mut self, choices: &[&'static str]) -> &'static str {
         choices[self.below(choices.len() as u64) as usize]
     }
 }

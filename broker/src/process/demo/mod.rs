@@ -1,19 +1,24 @@
-//! `sapwood dev --demo`: the log pipeline of a small web shop, so that every tool has something to show.
+//! `sapwood dev --demo`: the pipelines of a small web shop, so that every tool has something to show.
 //!
 //! ```text
 //! five shippers ──► demo-logs ──┬──► demo-indexer   reads in bulks, so it always has some lag
 //!                               └──► demo-counter ──► demo-counts   in transactions
+//! checkout ──┬──► demo-orders                       in Avro, with a registered schema
+//!            └──► demo-emails ──► demo-mailer ──► dlq.demo-emails   a queue, and its dead letters
 //! ```
 //!
 //! All of them are ordinary clients. The demo continues where its last run has ended, and leaves its groups without lag, so neither
 //! its next run nor a broker without it finds a stopped group or lost records.
 
+mod checkout;
 mod counter;
 mod events;
 mod indexer;
+mod mailer;
 mod shipper;
 mod stage;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::address::Address;
@@ -24,6 +29,7 @@ use client::offsets::CommittedOffset;
 use futures::FutureExt;
 use futures::future::try_join_all;
 use protocol::ErrorCode;
+use protocol::ids::{Offset, TopicPartition};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -35,8 +41,18 @@ use self::stage::{Stage, topic};
 pub(super) const LOGS: &str = "demo-logs";
 /// The topic to which the counter writes.
 const COUNTS: &str = "demo-counts";
+/// The topic whose values have a schema.
+const ORDERS: &str = "demo-orders";
+/// The queue that the mailer works on.
+const EMAILS: &str = "demo-emails";
+/// The topic of the emails that the mailer has rejected.
+const DEAD_LETTERS: &str = "dlq.demo-emails";
 
-/// The limits of both topics. A demo that runs for weeks keeps less than 60 MiB of records.
+/// The topics, with their numbers of partitions.
+const TOPICS: [(&str, i32); 5] =
+    [(LOGS, HOSTS.len() as i32), (COUNTS, 1), (ORDERS, 1), (EMAILS, 1), (DEAD_LETTERS, 1)];
+
+/// The limits of each topic. A demo that runs for weeks keeps less than 90 MiB of records.
 const LIMITS: [(&str, &str); 3] =
     [("retention.ms", "21600000"), ("retention.bytes", "8388608"), ("segment.bytes", "1048576")];
 
@@ -92,6 +108,7 @@ async fn run(stage: &Stage) -> Result<(), Error> {
     create_topics(stage).await?;
     let mut clients = Vec::from_iter((0..HOSTS.len()).map(|it| shipper::run(stage, it).boxed()));
     clients.extend([indexer::run(stage).boxed(), counter::run(stage).boxed()]);
+    clients.extend([checkout::run(stage).boxed(), mailer::run(stage).boxed()]);
     try_join_all(clients).await?;
     mark_as_read(stage).await
 }
@@ -102,13 +119,23 @@ async fn create_topics(stage: &Stage) -> Result<(), Error> {
     // The list of clients would show an error for creating a topic that exists, or for naming one that does not.
     let view = cluster.retrying(|| cluster.refresh(TopicSelection::All)).await?;
     let admin = Admin::new(cluster);
-    for (name, partitions) in [(LOGS, HOSTS.len() as i32), (COUNTS, 1)] {
+    // All names are checked first, so that a demo that cannot start leaves nothing behind.
+    let mut missing = Vec::new();
+    for (name, partitions) in TOPICS {
         if view.topics.contains_key(&topic(name)) {
             check_origin(&admin, name).await?;
-            continue;
+        } else {
+            missing.push((name, partitions));
         }
-        let topic = NewTopic::new(name).partitions(partitions);
-        let topic = LIMITS.iter().fold(topic, |topic, (key, value)| topic.config(*key, *value));
+    }
+    for (name, partitions) in missing {
+        let mut topic = NewTopic::new(name).partitions(partitions);
+        for (key, value) in LIMITS {
+            topic = topic.config(key, value);
+        }
+        if name == DEAD_LETTERS {
+            topic = topic.config("errors.deadletterqueue.group.enable", "true");
+        }
         for (_, created) in admin.create_topics(&[topic], false).await? {
             match created {
                 Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {
@@ -134,21 +161,36 @@ async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
     )))
 }
 
-/// Moves both groups to the end of the logs.
+/// Moves all groups to the end of their topics.
 async fn mark_as_read(stage: &Stage) -> Result<(), Error> {
-    let cluster = stage.client("demo");
-    let view = cluster.require_or_create(&topic(LOGS)).await?;
-    let logs = view.topics.get(&topic(LOGS));
-    let partitions = Vec::from_iter(logs.iter().flat_map(|logs| logs.topic_partitions()));
-    let admin = Admin::new(cluster);
-    let extents = admin.extents(&partitions).await?.into_iter();
-    let ends = extents.filter_map(|(of, it)| Some((of, CommittedOffset::at(it.end?)))).collect();
+    let admin = Admin::new(stage.client("demo"));
+    let log_ends = end_offsets(&admin, LOGS).await?;
+    let commits = log_ends.into_iter().map(|(of, end)| (of, CommittedOffset::at(end))).collect();
     for group in [indexer::GROUP, counter::GROUP] {
-        match admin.commit_offsets(group, &ends).await {
+        match admin.commit_offsets(group, &commits).await {
             // The group still has a member, for example that of a demo that was killed. It catches up by reading.
             Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {}
             committed => committed?,
         }
     }
+    let email_ends = end_offsets(&admin, EMAILS).await?;
+    match admin.alter_share_offsets(mailer::GROUP, &email_ends).await {
+        // As above, the group still has a member.
+        Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => {}
+        altered => {
+            for (_, result) in altered? {
+                result?;
+            }
+        }
+    }
     Ok(())
+}
+
+/// Returns the end offset of each partition of a topic.
+async fn end_offsets(admin: &Admin, name: &str) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+    let view = admin.cluster().require_or_create(&topic(name)).await?;
+    let found = view.topics.get(&topic(name));
+    let partitions = Vec::from_iter(found.iter().flat_map(|topic| topic.topic_partitions()));
+    let extents = admin.extents(&partitions).await?;
+    Ok(extents.into_iter().filter_map(|(of, extent)| Some((of, extent.end?))).collect())
 }
