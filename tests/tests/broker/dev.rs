@@ -78,6 +78,8 @@ fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_
     laptop.run("sapwood topic consume demo-counts --read-committed -o start -n 1");
     let errors = laptop.run("sapwood client list --errors");
     assert!(!errors.contains("TOPIC_ALREADY_EXISTS"), "{errors}");
+    // The groups of a replay must not outlast the demo.
+    laptop.run("sapwood queue replay demo-mailer");
     demo.stop();
 
     let _dev = laptop.start("dev");

@@ -35,6 +35,17 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
     consumer.close().await
 }
 
+/// Deletes the groups in which a replay keeps its position. Retention deletes the dead letters
+/// after that position too, which a later `sapwood dev` would report as lost records.
+pub(super) async fn forget_replays(stage: &Stage) -> Result<(), Error> {
+    let admin = Admin::new(stage.client("demo"));
+    let position = format!("{GROUP}.replay");
+    let copy = format!("{GROUP}.replay.kept");
+    // The result for each group is ignored: they exist only if the user has replayed.
+    admin.delete_groups(&[&position, &copy]).await?;
+    Ok(())
+}
+
 /// Makes the group start at the first email, and copy the rejected ones to the dead letter topic.
 async fn configure_group(admin: &Admin) -> Result<(), Error> {
     let settings = [

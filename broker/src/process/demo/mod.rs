@@ -110,6 +110,7 @@ async fn run(stage: &Stage) -> Result<(), Error> {
     clients.extend([indexer::run(stage).boxed(), counter::run(stage).boxed()]);
     clients.extend([checkout::run(stage).boxed(), mailer::run(stage).boxed()]);
     try_join_all(clients).await?;
+    mailer::forget_replays(stage).await?;
     mark_as_read(stage).await
 }
 
