@@ -55,13 +55,9 @@ pub struct IntactRange {
 }
 
 impl IntactRange {
-    /// Reads the range from a partition's tagged fields, where it follows the [`LogEnd`]. Earlier releases send only that.
+    /// Reads the range from a partition's tagged fields, where it follows the [`LogEnd`].
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
-        let end = LogEnd::of(fields)?.offset;
-        let mut field = fields.get(&tags::LOG_END)?.slice(LogEnd::LEN..);
-        if field.is_empty() {
-            return Some(Self { start: Offset::ZERO, end, is_trusted: true });
-        }
+        let mut field = fields.get(&tags::LOG_END)?.get(LogEnd::LEN..)?;
         let (start, end) = (Offset(field.try_get_i64().ok()?), Offset(field.try_get_i64().ok()?));
         Some(Self { start, end, is_trusted: field.try_get_u8().ok()? != 0 })
     }

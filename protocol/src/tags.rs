@@ -24,7 +24,7 @@ pub(crate) const CORDON: i32 = 10_066;
 pub const MARKED_TOPIC: i32 = 10_070;
 /// In a partition of Fetch: the end of the follower's log on disk, or the leader's request for a sync. It is "SW" read as a number.
 pub(crate) const SYNCED: i32 = 21_335;
-/// In a partition of a Fetch request. Brokers of earlier releases do not send it.
+/// In a partition of a Fetch request: the follower's log start offset on disk.
 pub(crate) const LOG_START: i32 = 21_336;
-/// In a partition of a Fetch response. Brokers of earlier releases do not send it.
+/// In a partition of a Fetch response.
 pub(crate) const ALL_SYNCED: i32 = 21_337;

@@ -74,7 +74,7 @@ pub(crate) enum Question {
 #[derive(Debug)]
 pub(crate) enum PeerResponse<T> {
     Given(T),
-    /// The broker is up, but runs an older release or has refused the question.
+    /// The broker is up, but has refused the question or does not know it.
     Withheld,
     /// The broker did not respond in time.
     Silence,

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use engine::metadata::codec::{CodecError, Field, Reader, structs};
+use engine::metadata::codec::{Field, structs};
 use engine::metadata::{Image, framing};
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::checkpoint::{read_if_exists, replace};
@@ -59,23 +59,6 @@ pub struct LogEnd {
 
 structs! {
     LogEnd { epoch, offset }
-}
-
-/// The end of the log that a controller has adopted, if any, as the last field of its introduction.
-///
-/// `None` takes no bytes, so the introductions of all other nodes stay readable for earlier releases.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct AdoptedEnd(pub(crate) Option<LogEnd>);
-
-impl Field for AdoptedEnd {
-    fn put(&self, out: &mut Vec<u8>) {
-        if let Some(end) = self.0 {
-            end.put(out);
-        }
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(Self(if input.is_empty() { None } else { Some(LogEnd::take(input)?) }))
-    }
 }
 
 impl Adopted {

@@ -41,7 +41,7 @@ structs! {
 pub enum ClocksCompared {
     /// The cluster has no other node.
     Alone,
-    /// The active controller has no readings of other clocks, or its release does not compare clocks.
+    /// The active controller has no readings of other clocks.
     Unheard,
     /// No active controller has responded.
     Unanswered,

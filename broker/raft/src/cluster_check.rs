@@ -112,7 +112,6 @@ mod tests {
     use storage::dir::DirectoryId;
 
     use super::*;
-    use crate::adopted::AdoptedEnd;
 
     fn introduction(id: i32, cluster: &str) -> NodeInfo {
         NodeInfo {
@@ -122,7 +121,7 @@ mod tests {
             has_log: true,
             endpoints: Vec::new(),
             features: Vec::new(),
-            adopted: AdoptedEnd::default(),
+            adopted: None,
         }
     }
 

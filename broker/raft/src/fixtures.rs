@@ -63,7 +63,7 @@ fn records() -> EntryPayload<Batch, DirectoryId, Member> {
     EntryPayload::Normal(Batch { records: records.into() })
 }
 
-/// Drops the records that the first release did not have: credentials, ACLs, quotas and delegation tokens.
+/// Drops the records that the first level does not allow: credentials, ACLs, quotas and delegation tokens.
 fn known_to_the_first(records: Vec<Record>) -> Vec<Record> {
     let is_newer = |record: &Record| {
         matches!(

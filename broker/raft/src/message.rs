@@ -22,7 +22,7 @@ use openraft::raft::{
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
-use super::adopted::AdoptedEnd;
+use super::adopted::LogEnd;
 use super::clocks::{ClockReading, ClocksHeard};
 use super::format::Openraft;
 use super::quorum::QuorumInfo;
@@ -60,7 +60,7 @@ pub(crate) enum Message {
     Recall(DirectoryId),
     /// Reports the state of the leader's own disk. The leader infers the state of a follower's disk from that follower's answers.
     Confirm(Confirmation),
-    /// Compares the sender's clock with those of the other nodes. Older releases reject it.
+    /// Compares the sender's clock with those of the other nodes.
     CompareClocks(ClockReading),
 }
 
@@ -125,7 +125,7 @@ pub(crate) struct NodeInfo {
     /// The features that its release supports.
     pub(crate) features: Vec<KnownFeature>,
     /// The end of the Kafka log that it has adopted. Absent once it has the metadata of its cluster.
-    pub(crate) adopted: AdoptedEnd,
+    pub(crate) adopted: Option<LogEnd>,
 }
 
 /// The state of a member's disk, as the member reports it.
@@ -369,7 +369,6 @@ mod tests {
     use protocol::ids::{LeaderEpoch, Offset};
 
     use super::*;
-    use crate::LogEnd;
     use crate::types::{Batch, Entry, log_id};
 
     fn dir(number: u128) -> DirectoryId {
@@ -395,9 +394,9 @@ mod tests {
             has_log: true,
             endpoints: Vec::new(),
             features: KNOWN_FEATURES.to_vec(),
-            adopted: AdoptedEnd::default(),
+            adopted: None,
         };
-        let adopted = AdoptedEnd(Some(LogEnd { epoch: LeaderEpoch(2), offset: Offset(9) }));
+        let adopted = Some(LogEnd { epoch: LeaderEpoch(2), offset: Offset(9) });
         let relayed = RelayedMessage { number: 5, bytes: vec![6, 7] };
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [

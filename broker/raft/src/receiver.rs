@@ -14,7 +14,7 @@ use platform::{Clock, watch};
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
-use super::adopted::{Adopted, AdoptedEnd};
+use super::adopted::Adopted;
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
 use super::contact::Contact;
@@ -183,7 +183,7 @@ impl LocalMember for Receiver {
                 has_log,
                 endpoints: self.endpoints.clone(),
                 features: self.features.clone(),
-                adopted: AdoptedEnd(adopted.map(|adopted| adopted.end)),
+                adopted: adopted.map(|adopted| adopted.end),
             })
         }
         .boxed()

@@ -101,7 +101,7 @@ impl StaleDiskCheck {
         for (at, answer) in controllers.into_iter().zip(answers) {
             match answer {
                 Some(Response::Remembers(remembered)) => self.compare(remembered)?,
-                // The other controller's release does not support this message.
+                // Any other answer, such as a refusal, says nothing about this disk.
                 Some(_) => {}
                 None => silent.push(at),
             }

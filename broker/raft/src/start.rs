@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use client::boxed;
-use engine::controller::{Bootstrap, BootstrapWithUsers, SubmitError, UserChange};
+use engine::controller::{Bootstrap, SubmitError, UserChange};
 use openraft::{Config, SnapshotPolicy};
 use platform::{Platform, Random};
 use storage::dir::ClusterId;
@@ -87,17 +87,10 @@ impl RaftHost {
         random: &Random,
     ) -> Result<(), StartError> {
         let fresh_cluster_id = ClusterId::from_random(random.uuid().as_u128()).as_str().into();
-        let request = Bootstrap { cluster_id, fresh_cluster_id };
-        let with_users =
-            (!users.is_empty()).then(|| BootstrapWithUsers { cluster: request.clone(), users });
+        let request = Bootstrap { cluster_id, fresh_cluster_id, users };
         let mut is_logged = false;
         loop {
-            // Without users, send the plain request: controllers of the previous release do not support `BootstrapWithUsers`.
-            let answer = match &with_users {
-                Some(with_users) => self.submit(with_users.clone()).await,
-                None => self.submit(request.clone()).await,
-            };
-            let refusal = match answer {
+            let refusal = match self.submit(request.clone()).await {
                 Ok(Ok(_)) => {
                     self.has_joined.store(true, Ordering::Release);
                     return Ok(());

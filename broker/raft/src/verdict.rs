@@ -95,7 +95,7 @@ fn choose_creator(
             "two controllers have node.id {creator}; give each controller its own node.id"
         ));
     }
-    let adopters = all.iter().filter(|one| one.adopted.0.is_some());
+    let adopters = all.iter().filter(|one| one.adopted.is_some());
     let adopters: Vec<NodeId> = adopters.map(|one| one.node_id).collect();
     match adopted.map(|adopted| adopted.check_majority(&adopters)) {
         Some(Err(why)) => Verdict::Refuse(why),
@@ -136,7 +136,7 @@ mod tests {
     use protocol::ids::{LeaderEpoch, Offset};
 
     use super::*;
-    use crate::adopted::{AdoptedEnd, LogEnd};
+    use crate::adopted::LogEnd;
     use crate::message::QuorumRole;
 
     fn introduction(id: i32, has_log: bool) -> NodeInfo {
@@ -148,7 +148,7 @@ mod tests {
             has_log,
             endpoints: Vec::new(),
             features: Vec::new(),
-            adopted: AdoptedEnd::default(),
+            adopted: None,
         }
     }
 
@@ -213,12 +213,12 @@ mod tests {
         let of = |id: i32| {
             let end = ends[usize::try_from(id - 1).expect("small")];
             let end = end.map(|end| LogEnd { epoch: LeaderEpoch(end.0), offset: Offset(end.1) });
-            NodeInfo { adopted: AdoptedEnd(end), ..introduction(id, false) }
+            NodeInfo { adopted: end, ..introduction(id, false) }
         };
         [1, 2, 3].map(|me| {
             let voters = [1, 2, 3].map(NodeId).to_vec();
             let adopted =
-                of(me).adopted.0.map(|end| Adopted { end, voters, image: Image::default() });
+                of(me).adopted.map(|end| Adopted { end, voters, image: Image::default() });
             let others = options.controllers.iter().zip(1..).filter(|(_, id)| *id != me);
             let answers: Vec<_> = others.map(|(named, id)| (named, Ok(of(id)))).collect();
             judge(&of(me), adopted.as_ref(), &options, &answers)
@@ -243,8 +243,7 @@ mod tests {
         let (options, adopted) =
             (options([1, 2].map(named).into()), Adopted::restored(Image::default()));
         let empty = introduction(1, false);
-        let restored =
-            NodeInfo { adopted: AdoptedEnd(Some(adopted.end)), ..introduction(2, false) };
+        let restored = NodeInfo { adopted: Some(adopted.end), ..introduction(2, false) };
         let first =
             judge(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
         assert!(matches!(first, Verdict::Wait(_)));

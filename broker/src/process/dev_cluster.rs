@@ -12,7 +12,7 @@ use cli::terminal::note;
 use client::address::Address;
 use client::cluster::{Cluster, ClusterOptions, TopicSelection};
 use client::error::Error;
-use storage::dir::{DEV_CLUSTERS_DIR, Folder};
+use storage::dir::DEV_CLUSTERS_DIR;
 use tokio::time::{Instant, sleep};
 
 use super::demo::{self, Demo};
@@ -125,30 +125,6 @@ fn free_ports(count: u16) -> io::Result<Vec<u16>> {
 /// Returns the directory of the cluster with this many brokers. `dir` is also the log dir of the single broker, which ignores it.
 fn cluster_dir(dir: &Path, nodes: u16) -> PathBuf {
     dir.join(DEV_CLUSTERS_DIR).join(format!("of-{nodes}"))
-}
-
-/// Moves the clusters that earlier releases kept in `cluster-of-N`. A single broker takes that for a partition, and sets it aside.
-pub(super) fn move_earlier_clusters(dir: &Path) -> io::Result<()> {
-    // The broker reports a directory that it cannot read.
-    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let mut names = Vec::from_iter(entries.filter_map(|it| it.file_name().into_string().ok()));
-    // A cluster that is in use comes before those that were set aside.
-    names.sort();
-    for name in names {
-        let stem = match Folder::parse(&name) {
-            Some(Folder::Stray(_)) => name.split('.').next().unwrap_or_default(),
-            _ => &name,
-        };
-        let nodes = stem.strip_prefix("cluster-of-").and_then(|nodes| nodes.parse().ok());
-        let (from, Some(to)) = (dir.join(&name), nodes.map(|nodes| cluster_dir(dir, nodes))) else {
-            continue;
-        };
-        if from.join("node-1").is_dir() && !to.exists() {
-            std::fs::create_dir_all(dir.join(DEV_CLUSTERS_DIR))?;
-            std::fs::rename(from, to)?;
-        }
-    }
-    Ok(())
 }
 
 /// Waits until all brokers appear in the metadata.

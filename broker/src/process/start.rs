@@ -112,12 +112,6 @@ pub fn dev(options: &DevOptions) -> ExitCode {
         let sources = Sources::of_process(None, options.settings(&dir), false)?;
         Ok((sources, dir))
     });
-    if let Ok((_, dir)) = &sources
-        && let Err(error) = dev_cluster::move_earlier_clusters(dir)
-    {
-        let why = format!("cannot move the clusters in {}: {error}", dir.display());
-        return fail(exit::FAILED, &why);
-    }
     match sources {
         Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir)),
         Ok((sources, dir)) => {

@@ -117,7 +117,7 @@ async fn call<E: Extension>(
     doing: &str,
 ) -> Result<E::Response, Error> {
     let address = connection.address().clone();
-    let why = format!("{address} does not support this; it needs a current release of Sapwood");
+    let why = format!("{address} does not support this; it needs Sapwood");
     let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why));
     connection.versions().pick(ApiKey::DescribeCluster, &address).map_err(|_| unsupported())?;
     call_if_known(connection, request, doing, Duration::ZERO).await?.ok_or_else(unsupported)

@@ -22,7 +22,7 @@ use super::offsets::parse_partition;
 use super::{Malformed, Offsets};
 use crate::disk::{AnyDisk, Disk, OpenMode, read_exact_at};
 
-/// The first line. Earlier releases refuse the version, and Kafka's own versions are far from it.
+/// The first line. Kafka's own versions are far from it.
 pub const HEAD: &str = "100\n";
 
 /// The new offsets of some partitions. `None` removes a partition.

@@ -26,7 +26,7 @@ use crate::disk::AnyDisk;
 pub(super) const FILE_NAME: &str = "meta.properties";
 
 const VERSION: &str = "1";
-/// The version while the dir has a journal. Kafka and earlier releases refuse it, since they would miss acknowledged records.
+/// The version while the dir has a journal. Kafka refuses it, since it would miss acknowledged records.
 const VERSION_WITH_JOURNAL: &str = "1+journal";
 
 /// A cluster ID, set when the cluster's first node is formatted. Usually 22 characters of base64, but any text is valid.

@@ -54,7 +54,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Returns the id of a new process. Its UUID version is 8; earlier releases, which do not write the file, use version 4.
+    /// Returns the id of a new process. Its UUID version is 8, whereas Kafka uses version 4.
     #[must_use]
     pub fn new_id(random: Uuid) -> Uuid {
         Builder::from_custom_bytes(random.into_bytes()).into_uuid()
@@ -78,7 +78,7 @@ impl LogDir {
         if !has_siblings && text.is_empty() {
             return Ok(Freshness::Blank);
         }
-        // Earlier releases do not write the file, so it cannot be expected to contain their process IDs.
+        // After an adoption, the last registration is Kafka's, which does not write the file.
         let is_known = |id: Uuid| {
             !Process::writes_the_file(id)
                 || text.split_whitespace().any(|known| known.parse() == Ok(id))

@@ -12,7 +12,7 @@
 //! metadata /var/lib/sapwood/a
 //! ```
 //!
-//! If the metadata log has a dir of its own, the line `metadata.id ID` identifies that dir. Earlier releases ignore this line.
+//! If the metadata log has a dir of its own, the line `metadata.id ID` identifies that dir.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -142,7 +142,7 @@ fn a_dir_formatted_by_kafka_opens_if_sapwood_has_used_it() {
     replace(&disk.any(), Path::new(DIR), "meta.properties", formatted).expect("room");
     assert!(matches!(open(&disk, &owner(1)), Err(OpenError::ApacheKafka { .. })));
     replace(&disk.any(), Path::new(DIR), SIBLINGS_FILE_NAME, b"").expect("room");
-    open(&disk, &owner(1)).expect("an earlier release took it over");
+    open(&disk, &owner(1)).expect("Sapwood has taken it over");
 }
 
 #[test]
@@ -359,15 +359,15 @@ fn a_process_is_recorded_on_a_full_disk() {
 }
 
 #[test]
-fn a_dir_last_used_by_an_earlier_release_is_current() {
+fn a_dir_last_used_by_kafka_is_current() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
     dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
-    let earlier = Uuid::new_v4();
-    assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
+    let of_kafka = Uuid::new_v4();
+    assert_eq!(dir.freshness(Some(of_kafka)).expect("the disk works"), Freshness::Current);
     disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it exists");
-    assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
+    assert_eq!(dir.freshness(Some(of_kafka)).expect("the disk works"), Freshness::Current);
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use super::{Child, Environment, Properties, Sapwood, binary, free_port};
 use anyhow::{Context, Result, anyhow};
-use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -47,12 +46,6 @@ impl Cluster {
             let id = properties.get("node.id").parse().context("invalid node.id")?;
             Sapwood::start_from_in(properties, environment(id))
         })
-    }
-
-    /// Like [`Cluster::start`], with the binary of another release.
-    pub fn of_release(count: usize, binary: &Path) -> Result<Self> {
-        NewCluster::of(count, |_, _| ())?
-            .start_each(|properties| Sapwood::of_release(properties, binary))
     }
 
     fn empty() -> Result<Self> {

@@ -191,12 +191,6 @@ impl Sapwood {
         self.await_serving()
     }
 
-    /// Like [`Sapwood::restart`], with the binary of another release, or the one under test if `release` is `None`.
-    pub fn restart_as(&mut self, release: Option<&Path>) -> Result<()> {
-        self.release = release.map(Path::to_owned);
-        self.restart()
-    }
-
     /// Like [`Sapwood::restart`], with changed settings.
     pub fn restart_with(&mut self, change: impl FnOnce(&mut Properties)) -> Result<()> {
         self.configure(change);

@@ -1,9 +1,7 @@
 //! `sapwood dev`: the README's commands, the demo, and the data of the single broker and of clusters.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::{SocketAddr, TcpListener};
-use std::path::Path;
 use std::time::Duration;
 
 use sapwood_tests::fixtures::laptop::Laptop;
@@ -165,23 +163,4 @@ fn a_busy_port_of_the_registry_causes_only_a_warning() {
     let banner = laptop.start("dev --port 0 --override http.listener= #").banner();
     assert!(banner.contains("cannot serve the schema registry on 127.0.0.1:8081"), "{banner}");
     assert!(!banner.contains("schemas  "), "{banner}");
-}
-
-#[test]
-#[ignore = "slow: starts many clusters"]
-fn clusters_in_the_layout_of_earlier_releases_keep_their_data() {
-    let laptop = Laptop::with_free_ports();
-    let set_aside = format!("cluster-of-3.{:032}-stray", 7);
-    let dirs = [1, 2, 3].map(|nodes| {
-        let dev = laptop.start(&format!("dev -n {nodes}"));
-        laptop.run(&format!("sapwood topic create on-{nodes} -p 1"));
-        dev.fact("data")
-    });
-    let move_to = |dir, name| fs::rename(Path::new(dir), laptop.data().join(name)).expect("a move");
-    move_to(&dirs[1], "cluster-of-2");
-    move_to(&dirs[2], &set_aside);
-    for nodes in [1, 2, 3] {
-        let _dev = laptop.start(&format!("dev -n {nodes}"));
-        assert_eq!(laptop.run("sapwood topic list -o name").trim(), format!("on-{nodes}"));
-    }
 }

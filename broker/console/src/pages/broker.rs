@@ -44,7 +44,7 @@ pub(super) async fn page(
             None if matches!(member.status, Status::Down | Status::Silent) => {
                 p.quiet { "It does not respond, so its load and its disks are unknown." }
             }
-            None => p.quiet { "It gives no report: it runs an older release, or this node lacks the ClusterAction permission." }
+            None => p.quiet { "It gives no report. This node may lack the ClusterAction permission." }
         }
         h2 { "Unhealthy partitions that it affects" }
         (brokers::troubled(&snapshot, &viewer, Some(member.id)))

@@ -87,9 +87,7 @@ async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: 
         false => words::list(names, "and"),
     };
     let delay = context.broker.config().topics.topic_delete_delay_ms;
-    let undo = match delay > 0
-        && context.broker.image().features().level(engine::metadata::STORAGE_VERSION) > 0
-    {
+    let undo = match delay > 0 {
         true => format!(
             "An administrator can undelete it for {}, unless a disk needs the space.",
             numbers::milliseconds(delay)

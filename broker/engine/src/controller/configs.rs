@@ -156,12 +156,6 @@ impl Controller {
         draft: &Draft,
     ) -> Result<(), ApiError> {
         let values = held(resource, draft);
-        if values
-            .get("deletion.protection")
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
-        {
-            super::quotas::require_storage_version("deletion.protection", draft.image())?;
-        }
         super::schemas::check_configs(resource, draft.image())?;
         self.rules.check(resource, &values)
     }

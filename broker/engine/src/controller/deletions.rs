@@ -13,8 +13,8 @@ use super::leaders::{ClusterEvent, settle_each};
 use super::{ApiError, Controller, Duplicates, eligible, links, quotas, topics};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    MissedMarker, MissedMarkerRecord, Partition, RemoveTopicRecord, RestoreTopicRecord,
-    STORAGE_VERSION, TopicRef, TrashState, TrashStateRecord, TrashTopicRecord,
+    MissedMarker, MissedMarkerRecord, Partition, RemoveTopicRecord, RestoreTopicRecord, TopicRef,
+    TrashState, TrashStateRecord, TrashTopicRecord,
 };
 
 /// A request to delete topics for good.
@@ -141,9 +141,7 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        let can_return = image.features().level(STORAGE_VERSION) > 0
-            && !name.is_internal()
-            && image.links().topic(id).is_none();
+        let can_return = !name.is_internal() && image.links().topic(id).is_none();
         // The time identifies a deletion, so it must differ from the last one, whatever the clocks say.
         let earliest = TimestampMs(image.trash().deleted_at(id).map_or(0, TimestampMs::get) + 1);
         let epoch = topic.partitions.iter().map(|it| it.leader_epoch.get() + 1).max().unwrap_or(0);

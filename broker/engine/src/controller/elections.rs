@@ -14,12 +14,9 @@ use crate::machine::Instant;
 use crate::metadata::codec::structs;
 use crate::metadata::{Anomaly, LeaderChange, Partition, Topic};
 
-/// A request to elect leaders.
+/// A request to elect the preferred leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// True for an unclean election. Only the first release sets this flag; later releases send [`UncleanElections`], which
-    /// ranks the candidates by log end offset.
-    pub unclean: bool,
     /// The partitions; `None` for all.
     pub partitions: Option<Vec<(String, PartitionIndex)>>,
 }
@@ -56,7 +53,7 @@ pub struct Election {
 }
 
 structs! {
-    ElectLeaders { unclean, partitions }
+    ElectLeaders { partitions }
     Election { topic, partition, outcome }
     UncleanElection { topic, partition, replicas }
     UncleanElections { partitions, only_if_enabled }
@@ -64,13 +61,9 @@ structs! {
 
 impl Controller {
     pub(super) fn elect_leaders(&self, request: ElectLeaders, draft: &mut Draft) -> Vec<Election> {
-        let ElectLeaders { unclean, partitions } = request;
-        let partitions = partitions.unwrap_or_else(|| all_partitions(draft));
+        let partitions = request.partitions.unwrap_or_else(|| all_partitions(draft));
         let elect = |(topic, partition): (String, PartitionIndex)| {
-            let outcome = elect(&topic, partition, draft, |found, key, draft| match unclean {
-                true => elect_unclean(found, &found.replicas, key, draft),
-                false => elect_preferred(found, key, draft),
-            });
+            let outcome = elect(&topic, partition, draft, elect_preferred);
             Election { topic, partition, outcome }
         };
         partitions.into_iter().map(elect).collect()

@@ -9,8 +9,8 @@ use super::draft::Draft;
 use super::{AlterCredentials, ApiError, Controller, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    ClusterRecord, FeatureRecord, Image, KnownFeature, METADATA_VERSION, MetadataVersion, QuotaKey,
-    REGISTRY_VERSION, REMOTE_VERSION, ResourceKind, SHARE_VERSION, STORAGE_VERSION,
+    ClusterRecord, FeatureRecord, Image, KnownFeature, METADATA_VERSION, MetadataVersion,
+    REGISTRY_VERSION, REMOTE_VERSION, ResourceKind, SHARE_VERSION,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -21,15 +21,8 @@ pub struct Bootstrap {
     /// A random id that a new cluster gets if `cluster_id` is `None`. The caller generates it because the controller is deterministic. This
     /// is the only place where a cluster id is created.
     pub fresh_cluster_id: Arc<str>,
-}
-
-/// Like `Bootstrap`, for a node that was formatted with users. A new cluster starts with these users. An existing cluster
-/// ignores them, since they may have been deleted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BootstrapWithUsers {
-    /// The cluster.
-    pub cluster: Bootstrap,
-    /// The users with their passwords.
+    /// The first users of a new cluster, with their passwords. An existing cluster ignores them,
+    /// since they may have been deleted.
     pub users: Vec<UserChange>,
 }
 
@@ -56,9 +49,8 @@ pub struct FeatureUpdate {
 }
 
 structs! {
-    Bootstrap { cluster_id, fresh_cluster_id }
+    Bootstrap { cluster_id, fresh_cluster_id, users }
     FeatureUpdate { name, level, allow_downgrade }
-    BootstrapWithUsers { cluster, users }
     UpdateFeatures { updates, validate_only, known }
 }
 
@@ -68,7 +60,7 @@ impl Controller {
         request: Bootstrap,
         draft: &mut Draft,
     ) -> Result<Arc<str>, ApiError> {
-        let Bootstrap { cluster_id: wanted, fresh_cluster_id } = request;
+        let Bootstrap { cluster_id: wanted, fresh_cluster_id, users } = request;
         match (draft.image().cluster_id(), wanted) {
             (Some(held), Some(wanted)) if *held != *wanted => Err(ApiError::new(
                 ErrorCode::InconsistentClusterId,
@@ -86,23 +78,12 @@ impl Controller {
                         draft.add(FeatureRecord { name: (&*feature.name).into(), level });
                     }
                 }
+                for outcome in self.alter_credentials(AlterCredentials { users }, draft) {
+                    outcome?;
+                }
                 Ok(cluster_id)
             }
         }
-    }
-
-    pub(super) fn bootstrap_with_users(
-        &self,
-        request: BootstrapWithUsers,
-        draft: &mut Draft,
-    ) -> Result<Arc<str>, ApiError> {
-        let is_new = draft.image().cluster_id().is_none();
-        let cluster_id = self.bootstrap(request.cluster, draft)?;
-        if is_new {
-            let users = AlterCredentials { users: request.users };
-            self.alter_credentials(users, draft).into_iter().collect::<Result<(), _>>()?;
-        }
-        Ok(cluster_id)
     }
 
     pub(super) fn update_features(
@@ -150,12 +131,6 @@ impl Controller {
         if is_before_security && !image.links().is_empty() {
             let message = format!(
                 "feature {name} cannot be set to level {level} while the cluster has links; finish them first"
-            );
-            return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
-        }
-        if *name == *STORAGE_VERSION && level == 0 && has_storage_records(image) {
-            let message = format!(
-                "feature {name} cannot be set to level 0 while the cluster has deleted or undeleted topics, or quotas of storage or partitions"
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
@@ -207,13 +182,6 @@ fn check_share_version(image: &Image, held: i16, level: i16) -> Result<(), ApiEr
     };
     let message = format!("feature {SHARE_VERSION} cannot be set to level {level}: {why}");
     Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
-}
-
-fn has_storage_records(image: &Image) -> bool {
-    let has_quotas = [QuotaKey::Storage, QuotaKey::Partitions]
-        .into_iter()
-        .any(|key| image.quotas().has_any(key));
-    has_quotas || !image.trash().is_empty() || image.trash().all_restored().next().is_some()
 }
 
 /// Checks that a node supports the level, since it could not run otherwise.

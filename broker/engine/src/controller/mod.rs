@@ -80,9 +80,7 @@ pub use deletions::{
 };
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
-pub use features::{
-    Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures, has_foreign_state_topic,
-};
+pub use features::{Bootstrap, FeatureUpdate, UpdateFeatures, has_foreign_state_topic};
 pub use handovers::QueuesAtWork;
 pub use link_copies::{
     CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,

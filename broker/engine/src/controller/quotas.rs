@@ -7,7 +7,7 @@ use super::credentials::check_level;
 use super::draft::Draft;
 use super::{ApiError, Controller, Duplicates};
 use crate::metadata::codec::structs;
-use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey, QuotaRecord, STORAGE_VERSION};
+use crate::metadata::{Quota, QuotaEntity, QuotaKey, QuotaRecord};
 
 /// A request to change quotas.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,34 +52,8 @@ impl Controller {
     }
 }
 
-impl QuotaChange {
-    /// Checks that all nodes know these kinds of quota. A broker checks this too, because the controller may run an earlier release.
-    pub fn check_supported(&self, image: &Image) -> Result<(), ApiError> {
-        let is_new = |(key, quota): &(QuotaKey, Option<Quota>)| {
-            key.is_amount() || (quota.is_some() && self.entity.prefix().is_some())
-        };
-        if self.quotas.iter().any(is_new) {
-            require_storage_version("this quota", image)
-        } else {
-            Ok(())
-        }
-    }
-}
-
-/// Refuses something that the nodes of an earlier release would ignore.
-pub(super) fn require_storage_version(what: &str, image: &Image) -> Result<(), ApiError> {
-    let refusal = || {
-        ApiError::new(
-            ErrorCode::UnsupportedVersion,
-            format!("{what} requires the feature {STORAGE_VERSION}; run `sapwood cluster upgrade`"),
-        )
-    };
-    if image.features().level(STORAGE_VERSION) > 0 { Ok(()) } else { Err(refusal()) }
-}
-
 pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), ApiError> {
     check_level(draft, "quotas")?;
-    change.check_supported(draft.image())?;
     let QuotaChange { entity, quotas } = change;
     for (key, quota) in quotas {
         if quota.is_some_and(|quota| !quota.limit().is_finite() || quota.limit() <= 0.0) {

@@ -6,11 +6,11 @@ use protocol::ids::{PartitionIndex, TopicId};
 
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, ApiError, BalanceReplicas, Bootstrap, BootstrapWithUsers, BrokerCordoned,
-    BrokerGone, BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics,
-    CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat,
-    HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker,
-    ReplicaConditions, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
+    AlterReassignments, ApiError, BalanceReplicas, Bootstrap, BrokerCordoned, BrokerGone,
+    BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics, CreatedTopic,
+    DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat, HeartbeatReply,
+    IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker, ReplicaConditions,
+    ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{BeginBackup, ClaimBackups, QueuesAtWork, UpdateRemoteLogs};
 use super::{Controller, Draft, completion, deletions, eligible, link_copies, links, remote};
@@ -38,8 +38,6 @@ macro_rules! numbered {
 numbered! {
     /// A node starts a cluster or rejoins it. The reply is the cluster id.
     0: Bootstrap => Result<Arc<str>, ApiError>;
-    /// Like `Bootstrap`, with the initial users of a new cluster.
-    21: BootstrapWithUsers => Result<Arc<str>, ApiError>;
     /// CreateTopics (KIP-4).
     1: CreateTopics => Vec<Result<CreatedTopic, ApiError>>;
     /// DeleteTopics, by name or by id.
@@ -62,7 +60,7 @@ numbered! {
     3: CreatePartitions => Vec<Result<(), ApiError>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
     4: AlterPartition => Result<Vec<Result<PartitionState, ApiError>>, ApiError>;
-    /// ElectLeaders, preferred or unclean (KIP-460). Each item is a partition with its outcome.
+    /// ElectLeaders for preferred leaders (KIP-460). Each item is a partition with its outcome.
     5: ElectLeaders => Vec<Election>;
     /// AlterConfigs: replaces the configuration of resources.
     6: AlterConfigs => Vec<Result<(), ApiError>>;
@@ -140,7 +138,6 @@ impl Request {
             | Self::SettleTopics(_)
             | Self::RedateDeletions(_)
             | Self::Bootstrap(_)
-            | Self::BootstrapWithUsers(_)
             | Self::RegisterBroker(_)
             | Self::UnregisterBroker(_)
             | Self::Heartbeat(_)
@@ -198,7 +195,6 @@ impl Controller {
         dispatch! {
             request;
             Bootstrap(request) => self.bootstrap(request, draft),
-            BootstrapWithUsers(request) => self.bootstrap_with_users(request, draft),
             CreateTopics(request) => self.create_topics(request, draft),
             DeleteTopics(request) => self.delete_topics(&request.topics, None, draft),
             TrashTopics(request) => self.delete_topics(&request.topics, Some(&request), draft),

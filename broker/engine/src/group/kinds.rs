@@ -194,7 +194,8 @@ impl Coordinator {
 }
 
 impl StoredGroup {
-    /// Returns the share group. Earlier releases ignored its records, so a group of another type may have taken its id. That one wins.
+    /// Returns the share group. A Kafka without share groups ignores its records, so a group of
+    /// another type may have taken its id. That one wins.
     pub fn share(&self) -> Option<&super::share::ShareGroup> {
         self.share.as_deref().filter(|_| {
             self.metadata.is_none() && self.consumer.is_none() && self.offsets.is_empty()

@@ -297,8 +297,8 @@ impl Coordinator {
         self.with_group(now, &id, out, |group, context| group.join(context, ticket, request));
     }
 
-    /// Returns whether an id is too long for a new group. The limit does not apply to existing groups, which Kafka or an
-    /// earlier release may have created.
+    /// Returns whether an id is too long for a new group. The limit does not apply to existing groups, which Kafka
+    /// may have created.
     pub(super) fn is_refused_id(&self, id: &GroupId) -> bool {
         id.len() > GroupId::LENGTH_MAX && self.stored.group(id).is_none()
     }

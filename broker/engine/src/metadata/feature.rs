@@ -28,10 +28,6 @@ pub const SHARE_VERSION: &str = "share.version";
 /// Determines whether there may be streams groups (KIP-1071).
 const STREAMS_VERSION: &str = "streams.version";
 
-/// Determines whether the metadata may contain deleted topics, and quotas of storage and partitions. Clients see it only while it is off,
-/// so that `sapwood cluster upgrade` finds it.
-pub const STORAGE_VERSION: &str = "sapwood.storage.version";
-
 /// Determines whether the metadata may contain remote logs and backups. The first backup enables it. Clients do not see it.
 pub const REMOTE_VERSION: &str = "sapwood.remote.version";
 
@@ -54,7 +50,6 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(GROUP_VERSION, 0, 1),
     known(SHARE_VERSION, 0, 2),
     known(STREAMS_VERSION, 0, 1),
-    known(STORAGE_VERSION, 0, 1),
     known(REMOTE_VERSION, 0, 1),
     known(REGISTRY_VERSION, 0, 1),
 ];
@@ -87,7 +82,7 @@ impl Field for KnownFeature {
 pub struct MetadataVersion(i16);
 
 impl MetadataVersion {
-    /// The level of the first release. It also applies before the cluster's first record is written.
+    /// The lowest supported level. It also applies before the cluster's first record is written.
     pub const FIRST: Self = Self(30);
     /// The first level with users and access control lists.
     pub const SECURITY: Self = Self(33);

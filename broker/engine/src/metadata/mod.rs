@@ -42,7 +42,7 @@ pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, REGISTRY_VERSION,
-    REMOTE_VERSION, SHARE_VERSION, STORAGE_VERSION, UnknownFeature,
+    REMOTE_VERSION, SHARE_VERSION, UnknownFeature,
 };
 pub use image::{
     Acls, Anomaly, Broker, Brokers, Census, ConfigValues, Configs, Credentials, Entries, History,

@@ -167,7 +167,7 @@ impl QuotaKey {
         }
     }
 
-    /// Returns whether it limits an amount instead of a rate. Such a quota requires the feature `sapwood.storage.version`.
+    /// Returns whether it limits an amount instead of a rate.
     pub const fn is_amount(self) -> bool {
         matches!(self, Self::Storage | Self::Partitions)
     }

@@ -291,8 +291,7 @@ records! {
         link: Option<Arc<str>>,
     }
 
-    /// The move of a topic into the trash, with its partitions and its configuration. This record and the next five also require the
-    /// feature `sapwood.storage.version`.
+    /// The move of a topic into the trash, with its partitions and its configuration.
     TrashTopic(TrashTopicRecord) = 20, since [30] {
         /// The topic, which exists.
         id: TopicId,

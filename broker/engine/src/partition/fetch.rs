@@ -32,7 +32,7 @@ pub struct PartitionRequest {
     pub last_fetched_epoch: LeaderEpoch,
     /// The offset up to which a follower has synced its log; 0 for consumers.
     pub synced: Offset,
-    /// The start of a follower's log. `None` for consumers, and for brokers of releases that do not send it.
+    /// The start of a follower's log. `None` for consumers.
     pub start: Option<Offset>,
     /// The follower's log start offset that would survive a crash.
     pub start_on_disk: Option<Offset>,

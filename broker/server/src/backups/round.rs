@@ -87,7 +87,7 @@ impl Round {
     }
 }
 
-/// Allows the records of backups and remote logs. This fails while a node runs a release that could not read them.
+/// Allows the records of backups and remote logs.
 pub(super) async fn enable_feature(broker: &Broker) -> Result<(), ApiError> {
     if broker.image().features().level(REMOTE_VERSION) > 0 {
         return Ok(());

@@ -1,6 +1,6 @@
 //! Reports: questions that one broker's console asks the other brokers, and their answers.
 //!
-//! They travel in the extension [`QueryConsole`]. An older broker responds without an answer, which still shows that it is up. The console
+//! They travel in the extension [`QueryConsole`]. A broker may respond without an answer, which still shows that it is up. The console
 //! defines the contents; this module only carries them.
 
 use std::fmt::Debug;

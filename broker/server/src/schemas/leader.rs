@@ -30,7 +30,7 @@ pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError
         return Ok(true);
     }
     // A reply comes only after this broker's image has caught up with the controller's.
-    let nothing = ElectLeaders { unclean: false, partitions: Some(Vec::new()) };
+    let nothing = ElectLeaders { partitions: Some(Vec::new()) };
     broker.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
     Ok(exists())
 }

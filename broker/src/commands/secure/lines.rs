@@ -20,8 +20,8 @@ pub(super) struct ClusterSettings<'a> {
     pub(super) admin: String,
     /// The user that brokers use among themselves, and its password.
     pub(super) broker: (String, String),
-    /// The key that encrypts the secrets of links. The files of earlier releases have none, and all brokers must have the same.
-    pub(super) encoder_secret: Option<String>,
+    /// The key that encrypts the secrets of links. All brokers must have the same.
+    pub(super) encoder_secret: String,
 }
 
 /// The default port of the console, the metrics and the health checks.
@@ -40,7 +40,7 @@ impl<'a> ClusterSettings<'a> {
             let (_, rest) = broker.get(JAAS)?.split_once(&format!(" {name}=\""))?;
             rest.split('"').next().map(str::to_owned)
         };
-        // The files of earlier releases have no HTTP listener.
+        // An operator may have removed the HTTP listener.
         let http_port = || broker.get("http.listener")?.rsplit(':').next()?.parse().ok();
         Some(Self {
             dir,
@@ -50,10 +50,7 @@ impl<'a> ClusterSettings<'a> {
             hosts: addresses.into_iter().map(|address| address.host).collect(),
             admin: option("user_admin")?,
             broker: (option("username")?, option("password")?),
-            encoder_secret: brokers
-                .iter()
-                .find_map(|file| file.get(ENCODER_SECRET))
-                .map(Into::into),
+            encoder_secret: brokers.iter().find_map(|file| file.get(ENCODER_SECRET))?.into(),
         })
     }
 
@@ -66,10 +63,7 @@ impl<'a> ClusterSettings<'a> {
         let in_sync = if replicas == 3 { 2 } else { 1 };
         // Controllers authenticate the other nodes by their certificates.
         let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
-        let encoder = self.encoder_secret.as_ref().map_or_else(String::new, |secret| {
-            let secret = secret.replace('\\', "\\\\");
-            format!("\n# This key encrypts the passwords of links. It must be the same on all brokers.\n{ENCODER_SECRET}={secret}\n")
-        });
+        let secret = self.encoder_secret.replace('\\', "\\\\");
         format!(
             "# A broker that requires TLS and a password, and enforces access control lists. Clients connect to port {port}.\n\
              node.id={node}\n\
@@ -95,7 +89,9 @@ impl<'a> ClusterSettings<'a> {
              \n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
              super.users=User:admin;User:{user}{nodes}\n\
-             {encoder}"
+             \n\
+             # This key encrypts the passwords of links. It must be the same on all brokers.\n\
+             {ENCODER_SECRET}={secret}\n"
         )
     }
 

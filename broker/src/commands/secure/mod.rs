@@ -113,7 +113,7 @@ impl Secure {
             http_port: self.http_port,
             admin: random.text(),
             broker: ("broker".into(), random.text()),
-            encoder_secret: Some(random.text()),
+            encoder_secret: random.text(),
         };
         files.create("ca.pem", &authority.certificate(), Readers::Everyone)?;
         files.create("ca.key", &authority.key(), Readers::Owner)?;

@@ -101,10 +101,7 @@ impl Collected {
     /// Describes pipelines that have no problem.
     pub(super) fn summary(&self) -> String {
         match self.is_unsupported {
-            true => {
-                "Its pipelines are not checked, because that needs a current release of Sapwood."
-                    .into()
-            }
+            true => "Its pipelines are not checked, because that needs Sapwood.".into(),
             false => self.facts.summary(),
         }
     }

@@ -359,7 +359,7 @@ impl World {
     }
 
     fn elect(&mut self) -> Option<String> {
-        self.control.call(ElectLeaders { unclean: false, partitions: None });
+        self.control.call(ElectLeaders { partitions: None });
         Some(format!("{:?}", self.control.partition().leader))
     }
 

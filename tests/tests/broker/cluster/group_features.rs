@@ -4,12 +4,10 @@ use client::admin::{FeatureChange, NewTopic, UpgradeType};
 use client::share::Verdict::Release;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
-use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{Properties, Sapwood, run_sapwood};
+use sapwood_tests::process::{Sapwood, run_sapwood};
 use sapwood_tests::test_client::TestClient;
-use tempfile::TempDir;
 
-use crate::moving_groups::{Counter, EARLIEST, WORKERS, Worker, prepare, set, write};
+use crate::moving_groups::{EARLIEST, WORKERS, Worker, prepare, set, write};
 
 /// Sets the levels of both features.
 async fn change(client: &TestClient, levels: [i16; 2], how: UpgradeType) -> Result<(), String> {
@@ -53,39 +51,4 @@ async fn a_downgrade_keeps_the_progress_of_groups_and_never_ends_dead_letters() 
     assert_disabled(&client).await;
     run_sapwood(&address.to_string(), "cluster upgrade --yes").expect("an upgrade");
     Worker::gets(&client, &jobs, &[1]).await.leave(Release, &[]).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: builds the earlier release"]
-async fn the_earlier_release_runs_while_the_features_are_off_and_the_groups_survive_it() {
-    let (earlier, dir) =
-        (earlier_release().expect("a binary"), TempDir::new().expect("a directory"));
-    let mut broker =
-        Sapwood::of_release(Properties::alone(dir.path()), &earlier).expect("a broker");
-    let (client, address) = (TestClient::to(broker.address()), broker.address());
-    let jobs = client.create(NewTopic::new("jobs").partitions(1)).await.expect("a topic");
-    let mut run = |release| {
-        broker.stop().expect("a clean shutdown");
-        broker.restart_as(release).expect("the release starts");
-        TestClient::to(address)
-    };
-    let client = run(None);
-    assert_disabled(&client).await;
-    set(&client, WORKERS, EARLIEST).await;
-    set(&client, WORKERS, ("share.key.order", "true")).await;
-    let client = run(Some(&earlier));
-    write(&client, &jobs, 3).await;
-    let client = run(None);
-    change(&client, [2, 1], UpgradeType::Upgrade).await.expect("an upgrade");
-    Worker::gets(&client, &jobs, &[0, 1, 2]).await.leave(Release, &[1]).await;
-    Counter::join(address, &jobs).leave_at(2);
-
-    change(&client, [0, 0], UpgradeType::SafeDowngrade).await.expect("a downgrade");
-    let client = run(Some(&earlier));
-    assert_eq!(Counter::offset(&client, &jobs).await, Some(2));
-    write(&client, &jobs, 1).await;
-    let client = run(None);
-    change(&client, [2, 1], UpgradeType::Upgrade).await.expect("an upgrade");
-    Worker::gets(&client, &jobs, &[1, 3]).await.leave(Release, &[]).await;
-    Counter::join(address, &jobs).leave_at(4);
 }

@@ -248,7 +248,7 @@ fn only_a_super_user_can_switch_a_connection_to_another_user_and_only_once() {
     secured.audited("User:ada 10.1.2.3 DESCRIBE kafka-cluster false");
 }
 
-/// The broker ignores a field of this size, as an older broker ignores every such field.
+/// The broker ignores a field of this size, as Kafka ignores every such field.
 #[tokio::test]
 async fn a_client_gives_up_a_connection_whose_switch_is_not_confirmed() {
     let broker = Sapwood::start().expect("a broker");

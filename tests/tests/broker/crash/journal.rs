@@ -1,4 +1,4 @@
-//! The write-ahead journal, as an operator meets it: after a crash, after a clean shutdown, and in a downgrade.
+//! The write-ahead journal, as an operator meets it: after a crash, and after a clean shutdown.
 
 use std::fs;
 use std::ops::Range;
@@ -8,8 +8,7 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
-use sapwood_tests::peers::earlier_release;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use storage::journal::DIR_NAME;
 
@@ -143,24 +142,4 @@ async fn partitions_that_are_moved_by_hand_after_a_crash_keep_their_records() {
     }
     broker.restart().expect("the broker starts");
     assert_complete(&broker, &topic).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: needs the earlier release"]
-async fn an_earlier_release_refuses_a_journal_but_runs_after_a_clean_shutdown() {
-    let earlier = earlier_release().expect("the earlier release");
-    // A new cluster would begin with features that the earlier release lacks.
-    let dir = tempfile::tempdir().expect("a directory");
-    let mut broker = Sapwood::of_release(Properties::alone(dir.path()), &earlier).expect("it runs");
-    broker.stop().expect("a clean shutdown");
-    broker.restart_as(None).expect("the upgrade");
-    let (mut broker, topic) = fill_and_kill(broker).await;
-    let mut old = Sapwood::launch(broker.properties(), Command::new(&earlier)).expect("it starts");
-    assert!(!old.wait(Duration::from_secs(60)).expect("it exits").success());
-    assert!(old.output().contains("1+journal"), "{}", old.output());
-    for release in [None, Some(&*earlier), None] {
-        broker.restart_as(release).expect("the broker starts");
-        assert_complete(&broker, &topic).await;
-        broker.stop().expect("a clean shutdown");
-    }
 }

@@ -7,7 +7,6 @@ mod release;
 mod secured;
 mod siege;
 mod unclean;
-mod upgrade;
 
 use rand::{RngExt, SeedableRng};
 use sapwood_tests::fixtures::cluster::{quorum, run_cli, short_timeouts, succeeds_in_time};

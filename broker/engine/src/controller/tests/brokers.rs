@@ -43,6 +43,7 @@ fn a_broker_of_another_cluster_is_rejected() {
     let bootstrap = |wanted: Option<&str>| Bootstrap {
         cluster_id: wanted.map(Arc::from),
         fresh_cluster_id: "drawn".into(),
+        users: Vec::new(),
     };
     assert_eq!(harness.call(bootstrap(Some("ours"))).as_deref(), Ok("ours"));
     assert_eq!(harness.call(bootstrap(None)).as_deref(), Ok("ours"), "generated once");

@@ -39,7 +39,7 @@ fn reassign(harness: &mut Harness, replicas: &[i32]) {
 fn elect(harness: &mut Harness) -> bool {
     reassign(harness, &[2, 1, 3]);
     let partitions = Some(vec![("jobs".into(), FIRST)]);
-    harness.call(ElectLeaders { unclean: false, partitions })[0].is_pending()
+    harness.call(ElectLeaders { partitions })[0].is_pending()
 }
 
 fn leaders(harness: &Harness) -> [i32; 2] {

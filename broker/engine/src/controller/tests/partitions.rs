@@ -291,7 +291,7 @@ fn a_fenced_leader_is_replaced_from_the_isr_which_always_keeps_its_last_replica(
 
 fn elect_preferred(harness: &mut Harness) -> Result<(), ApiError> {
     let partitions = Some(vec![("logs".to_owned(), PartitionIndex(0))]);
-    harness.call(ElectLeaders { unclean: false, partitions }).remove(0).outcome
+    harness.call(ElectLeaders { partitions }).remove(0).outcome
 }
 
 /// `replicas` lists the replicas that have reported their log end offsets, best first.
@@ -318,8 +318,7 @@ fn the_preferred_replica_is_elected_if_it_is_in_sync() {
     propose(&mut harness, 2, widen).expect("the ISR expands");
     assert_eq!(elect_preferred(&mut harness), Ok(()));
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
-    let unknown =
-        ElectLeaders { unclean: false, partitions: Some(vec![("x".into(), PartitionIndex(0))]) };
+    let unknown = ElectLeaders { partitions: Some(vec![("x".into(), PartitionIndex(0))]) };
     assert_eq!(code(harness.call(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
 }
 

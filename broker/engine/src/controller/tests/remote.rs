@@ -16,7 +16,9 @@ const TIERING: &str = "remote.storage.enable";
 /// Returns a cluster that has enabled the feature, with the topic "t".
 pub(super) fn with_topic() -> Harness {
     let mut harness = Harness::new(Options::default());
-    harness.call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
+    harness
+        .call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into(), users: Vec::new() })
+        .expect("founded");
     harness.call(registration(1, false)).expect("registered");
     assert_eq!(harness.create("t", 1, 1).id, KEY.0);
     set_level(&mut harness, 1).expect("enabled");

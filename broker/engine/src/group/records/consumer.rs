@@ -267,14 +267,10 @@ impl Subscription {
             pattern: pattern.map(Arc::from),
             rebalance_timeout: duration(value.rebalance_timeout_ms),
             assignor: value.server_assignor.as_deref().map(Arc::from),
-            // Earlier releases left out the field instead of writing null.
-            classic: value
-                .classic_member_metadata
-                .filter(|classic| *classic != ClassicMemberMetadata::default())
-                .map(|classic| ClassicMember {
-                    session_timeout: duration(classic.session_timeout_ms),
-                    protocols: classic.supported_protocols.into_iter().map(protocol).collect(),
-                }),
+            classic: value.classic_member_metadata.map(|classic| ClassicMember {
+                session_timeout: duration(classic.session_timeout_ms),
+                protocols: classic.supported_protocols.into_iter().map(protocol).collect(),
+            }),
         })
     }
 }

@@ -56,15 +56,6 @@ fn records_of_a_kafka_broker_are_read_and_rewritten_byte_for_byte() {
     }
 }
 
-/// Earlier releases wrote no tagged field instead of the tagged null.
-#[test]
-fn a_member_without_the_tagged_null_is_not_a_classic_member() {
-    let (_, bytes) = golden(CONSUMER).find(|(name, _)| *name == "member").expect("a member");
-    let earlier =
-        bytes.value.as_ref().map(|value| [&value[..value.len() - 4], &[0]].concat().into());
-    assert_eq!(decode(Encoded { value: earlier, ..bytes.clone() }).encode(), bytes);
-}
-
 #[test]
 fn records_of_a_kafka_broker_have_the_expected_values() {
     let records: Vec<_> = golden(BROKER).map(|(_, bytes)| decode(bytes)).collect();

@@ -87,7 +87,7 @@ impl Image {
     pub fn fold(&mut self, record: &Record) {
         match record {
             Record::Cluster(record) => self.cluster_id = Some(record.cluster_id.clone()),
-            Record::Feature(record) => self.set_feature(record),
+            Record::Feature(record) => Arc::make_mut(&mut self.features).fold(record),
             Record::Topic(record) => {
                 self.trash.forget_purge(record.id);
                 self.topics.add(record);

@@ -20,7 +20,7 @@ const SKIPPED: i64 = 1 << 32;
 pub struct ProducerIds {
     /// The first id of the next block.
     pub next: ProducerId,
-    /// The end of the ids that were counted from 0: by Kafka before an adoption, or by an earlier release.
+    /// The end of the ids that were counted from 0, by Kafka before an adoption.
     low_end: ProducerId,
 }
 

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, ProducerId, TimestampMs, TopicId, TopicName};
 
 use super::{ConfigValues, History, Image, Topic};
+use crate::metadata::ConfigResource;
 use crate::metadata::codec::structs;
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{
-    ConfigRecord, FeatureRecord, MissedMarkerRecord, PurgedTopicRecord, Record, RestoreTopicRecord,
+    ConfigRecord, MissedMarkerRecord, PurgedTopicRecord, Record, RestoreTopicRecord,
     RestoredTopicRecord, TrashStateRecord, TrashTopicRecord,
 };
-use crate::metadata::{ConfigResource, STORAGE_VERSION};
 
 /// The number of purged topics that are remembered, for the brokers that were down meanwhile.
 const PURGED_MAX: u64 = 100_000;
@@ -231,17 +231,7 @@ impl Image {
             self.remove_topic(id);
         }
         self.remote.forget_topic(id);
-        if self.features.level(STORAGE_VERSION) > 0 {
-            self.trash.note_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
-        }
-    }
-
-    pub(super) fn set_feature(&mut self, record: &FeatureRecord) {
-        Arc::make_mut(&mut self.features).fold(record);
-        if self.features.level(STORAGE_VERSION) == 0 {
-            // An earlier release could not read them in a snapshot.
-            (self.trash.purged, self.trash.purges) = Default::default();
-        }
+        self.trash.note_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
     }
 
     pub(super) fn trash_topic(&mut self, record: &TrashTopicRecord) {

@@ -100,7 +100,15 @@ fn request() -> impl Strategy<Value = Request> {
         1 => (1i32..4, 1i64..8).prop_map(|(id, broker_epoch)| {
             AllocateProducerIds { broker: NodeId(id), broker_epoch }.into()
         }),
-        1 => any::<bool>().prop_map(|unclean| ElectLeaders { unclean, partitions: None }.into()),
+        1 => Just(ElectLeaders { partitions: None }.into()),
+        1 => (0u8..6, 0i32..3).prop_map(move |(number, index)| {
+            let election = UncleanElection {
+                topic: topic(number),
+                partition: PartitionIndex(index),
+                replicas: (1..4).map(NodeId).collect(),
+            };
+            UncleanElections { partitions: vec![election], only_if_enabled: false }.into()
+        }),
         2 => (0u8..6, 0i8..4, 0u8..3).prop_map(move |(number, operation, value)| {
             let resource = ConfigResource { kind: sapwood_engine::metadata::ResourceKind::Topic, name: topic(number).into() };
             let operation = ConfigOperation::from_code(operation).expect("0 to 3 are operations");

@@ -9,7 +9,7 @@
 //! The web console adds a tagged field with which a super user's connection continues as another user
 //! (docs/decisions/console-acts-as-the-user.md).
 
-use engine::metadata::{KNOWN_FEATURES, STORAGE_VERSION};
+use engine::metadata::KNOWN_FEATURES;
 use protocol::ApiKey;
 use protocol::ids::NodeId;
 use protocol::impersonation::Impersonation;
@@ -90,10 +90,8 @@ fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
 /// use the response with the highest epoch.
 fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
     let image = controller.image();
-    let is_listed = |name: &str| {
-        !KNOWN_FEATURES.iter().any(|known| known.name == name && known.is_on_demand())
-            && (name != STORAGE_VERSION || image.features().level(name) == 0)
-    };
+    let is_listed =
+        |name: &str| !KNOWN_FEATURES.iter().any(|known| known.name == name && known.is_on_demand());
     let supported = KNOWN_FEATURES.iter().filter(|known| is_listed(&known.name)).map(|known| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_string(known.name.to_string()))

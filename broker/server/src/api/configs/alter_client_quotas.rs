@@ -33,10 +33,7 @@ impl Api for AlterClientQuotasRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterClientQuotasResponse> {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
-            let supported =
-                |change: QuotaChange| change.check_supported(&broker.image()).map(|()| change);
-            let requested =
-                request.entries.iter().map(|entry| change(entry).and_then(supported)).collect();
+            let requested = request.entries.iter().map(change).collect();
             let validate_only = request.validate_only;
             let to_request = |entities| AlterQuotas { entities, validate_only };
             let outcomes = decide(&broker, requested, to_request).await;

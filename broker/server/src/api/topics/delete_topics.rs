@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use engine::controller::{self, ApiError, DeletedTopic, TopicRef};
-use engine::metadata::STORAGE_VERSION;
 use protocol::ids::TopicId;
 use protocol::messages::delete_topics_request::DeleteTopicsRequest;
 use protocol::messages::delete_topics_response::DeletableTopicResult;
@@ -80,8 +79,7 @@ impl Api for DeleteTopicsRequest {
                 Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
                     .map(|()| topic.clone())
             });
-            let is_kept = broker.config().topics.topic_delete_delay_ms > 0
-                && image.features().level(STORAGE_VERSION) > 0;
+            let is_kept = broker.config().topics.topic_delete_delay_ms > 0;
             let (admitted, at) = (admitted.collect(), broker.date());
             let outcomes = match is_kept {
                 true => {

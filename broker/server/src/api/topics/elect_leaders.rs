@@ -92,9 +92,7 @@ async fn elect_preferred(
     partitions: Option<Vec<(String, PartitionIndex)>>,
     deadline: Instant,
 ) -> Result<Vec<Election>, SubmitError> {
-    let elect = |partitions| {
-        broker.controller.submit(controller::ElectLeaders { unclean: false, partitions })
-    };
+    let elect = |partitions| broker.controller.submit(controller::ElectLeaders { partitions });
     let mut images = broker.controller.subscribe();
     let mut elections = elect(partitions).await?;
     while Instant::now() < deadline && elections.iter().any(Election::is_pending) {

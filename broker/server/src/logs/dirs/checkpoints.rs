@@ -43,7 +43,7 @@ pub(super) struct Checkpoints {
     is_failing: AtomicBool,
     /// Notified when they should be written early.
     wanted: Notify,
-    /// True if the log start offsets matched their checksum at startup. `None` if Kafka or an earlier release has written them.
+    /// True if the log start offsets matched their checksum at startup. `None` if Kafka has written them.
     pub(super) are_starts_intact: Option<bool>,
 }
 

@@ -164,7 +164,7 @@ async fn conclude(broker: &Broker, image: &Image, batch: &[Move]) -> Result<(), 
     let ids = batch.iter().map(|one| &one.partition.id);
     let partitions: Vec<_> = ids.map(|id| (id.topic.to_string(), id.partition)).collect();
     if !partitions.is_empty() {
-        let request = ElectLeaders { unclean: false, partitions: Some(partitions) };
+        let request = ElectLeaders { partitions: Some(partitions) };
         broker.controller.submit(request).await.map_err(|error| error.to_string())?;
     }
     Ok(())

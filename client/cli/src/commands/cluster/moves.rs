@@ -193,7 +193,7 @@ async fn close(
         Ok(()) => {
             writeln!(out, "cordoned broker {id}; `sapwood cluster uncordon {id}` reopens it")?
         }
-        // Older brokers have no cordons, and the user may lack the right to change settings.
+        // Older Kafka brokers have no cordons, and the user may lack the right to change settings.
         Err(error) if error.code().is_some() => {
             terminal::note(format!("warning: broker {id} may still get new replicas: {error}"));
         }
