@@ -9,6 +9,7 @@ use client::health::{PipelineFacts, ProblemKind};
 use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::link;
+use server::scheduling::TenantLimiter;
 use server::telemetry::rows::*;
 use server::telemetry::{Compat, OTHERS, Page, PageLimits};
 use tokio::task::JoinError;
@@ -17,7 +18,6 @@ use super::allowance::Allowance;
 use super::derived::Threads;
 use super::observer::ANSWER_WAIT;
 use super::partition_metrics::{PartitionMetrics, reporter};
-use super::search::Turns;
 use super::state::Console;
 use super::{group_metrics, observe, transactions};
 
@@ -25,16 +25,16 @@ use super::{group_metrics, observe, transactions};
 const SUBJECTS_MAX: usize = 10;
 
 /// Limits the pages that are rendered at once, because a page can only be charged when its size is known.
-static RENDERING: Turns = Turns::new(4, 2);
+static RENDERING: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// Handles `/metrics`.
 pub(crate) async fn page(
     State(console): State<Console>,
     user: Option<Extension<Impersonation>>,
 ) -> Response {
-    let _turn = match console.broker().zip(user) {
+    let _permit = match console.broker().zip(user) {
         Some((broker, Extension(user))) => {
-            Some(RENDERING.take(&Allowance::of(broker, &user)).await)
+            Some(RENDERING.acquire(Allowance::of(broker, &user).tenant()).await)
         }
         None => None,
     };

@@ -7,14 +7,14 @@ use axum::middleware::Next;
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Router, middleware};
+use server::scheduling::TenantLimiter;
 
 use super::guard::Visitor;
-use super::search::Turns;
 use super::state::Console;
 use super::{guard, health, metrics, pages};
 
 /// Limits the requests that begin in one round of the scheduler.
-static BEGINNING: Turns = Turns::new(2, 1);
+static BEGINNING: TenantLimiter = TenantLimiter::new(2, 1);
 
 impl Console {
     pub(crate) fn router(self) -> Router {
@@ -49,8 +49,8 @@ async fn take_turns(
     request: Request,
     next: Next,
 ) -> Response {
-    let turn = BEGINNING.take_as(&from.tenant()).await;
+    let permit = BEGINNING.acquire(&from.tenant()).await;
     platform::wakes::yield_now().await;
-    drop(turn);
+    drop(permit);
     next.run(request).await
 }

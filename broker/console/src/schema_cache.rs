@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use client::consumer::Record;
 use schemas::{Decoder, Registry};
-use server::scheduling::Charge;
+use server::scheduling::{Charge, TenantLimiter};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::allowance::Allowance;
-use super::search::{Parts, Turns};
+use super::search::Parts;
 
 /// The note for a page whose records have not been decoded for lack of time.
 pub(crate) const TOO_SLOW: &str =
     "The schema registry has not answered in time, so some records were not decoded.";
 
 /// Limits the lookups that run at once, and with them the parsing of schemas.
-static LOOKING_UP: Turns = Turns::new(4, 2);
+static LOOKING_UP: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// The schemas so far. The windows of a search and its rows share them.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ impl SchemaCache {
         let prepare = async {
             let (decoder, charge) = &mut *self.0.lock().await;
             if records.iter().any(|record| Parts::BOTH.may_be_framed(record)) {
-                let _turn = LOOKING_UP.take(user).await;
+                let _permit = LOOKING_UP.acquire(user.tenant()).await;
                 let charge = charge.get_or_insert_with(|| user.charge(0));
                 if charge.bytes() > 0 && user.is_exceeded() {
                     return None;

@@ -12,9 +12,8 @@
 //!
 //! Parsing and comparing never happen under the lock, so a costly schema holds up no other change.
 
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,7 +22,7 @@ use parking_lot::Mutex;
 use protocol::acl::Operation;
 use protocol::extension::{CallRegistry, RegistryReply};
 use server::Broker;
-use server::scheduling::{Account, Tenant, WorkQueue};
+use server::scheduling::{Account, Tenant, TenantLimiter, WorkQueue};
 use server::schemas::{Caller, SchemaLogError, SchemaService};
 use server::telemetry::choices::Holding;
 use tokio::time::{Instant, sleep};
@@ -53,9 +52,6 @@ const ASSURED_BYTES: usize = 4 << 20;
 
 const TOO_MUCH: &str = "This user has too many requests in progress, or too many unread responses";
 
-/// The right to make a change.
-type Turn = tokio::sync::Mutex<()>;
-
 /// Lets a broker answer the registry's requests. Nothing is loaded or started before the first one.
 pub fn install(broker: &Arc<Broker>) {
     broker.schema_service().get_or_init(|| {
@@ -66,8 +62,7 @@ pub fn install(broker: &Arc<Broker>) {
                 WORKERS,
                 WORKERS_PER_TENANT,
             ),
-            changing: Turn::default(),
-            turns: Mutex::default(),
+            changing: TenantLimiter::new(1, 1),
         })
     });
 }
@@ -77,9 +72,7 @@ struct Service {
     replica: Arc<Replica>,
     workers: WorkQueue,
     /// Orders this broker's changes, which would otherwise make each other's appends fail.
-    changing: Turn,
-    /// For each tenant with changes, its turn to compete for `changing`.
-    turns: Mutex<BTreeMap<Tenant, Weak<Turn>>>,
+    changing: TenantLimiter,
 }
 
 /// A request in progress.
@@ -191,11 +184,12 @@ impl Service {
                 entries.iter().flat_map(|it| &it.value).map(Bytes::len).sum::<usize>()
             }
         };
-        let _own_turn = self.turn_of(&job.tenant).lock_owned().await;
+        let tenant_permit = self.changing.acquire_tenant(&job.tenant).await;
+        // The pause for the rate limit holds up only this tenant's other changes.
         if job.owner.is_some() {
             sleep(Duration::from_secs_f64(bytes as f64 / USER_BYTES_PER_SECOND)).await;
         }
-        let _turn = self.changing.lock().await;
+        let _permit = self.changing.acquire_shared(tenant_permit).await;
         self.change(job, deadline).await
     }
 
@@ -240,16 +234,6 @@ impl Service {
             sleep(Duration::from_micros(broker.platform().random.seed() % YIELD_MICROS_MAX)).await;
         }
         Err(Setback::Outdated)
-    }
-
-    fn turn_of(&self, tenant: &Tenant) -> Arc<Turn> {
-        let mut turns = self.turns.lock();
-        turns.get(tenant).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let turn = Arc::default();
-            turns.retain(|_, turn| turn.strong_count() > 0);
-            turns.insert(tenant.clone(), Arc::downgrade(&turn));
-            turn
-        })
     }
 }
 

@@ -11,6 +11,7 @@ use client::wording::counted;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::TopicName;
+use server::scheduling::TenantLimiter;
 use tokio::time::{Instant, timeout};
 
 use super::context::PageContext;
@@ -18,7 +19,6 @@ use super::form::{Done, Form};
 use super::layout::in_path;
 use super::numbers;
 use crate::query::{ClusterQuery, sentence};
-use crate::search::Turns;
 
 /// The time for which a replay waits for its turn, and the time after which it reads no more letters. Both leave a part of the form's
 /// time for the last transaction.
@@ -31,8 +31,8 @@ const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
 /// The number of failures that a message names.
 const FAILURES_MAX: usize = 10;
 
-/// The turns of the replays on this broker.
-static TURNS: Turns = Turns::new(2, 1);
+/// Limits the replays that run at once on this broker.
+static REPLAYING: TenantLimiter = TenantLimiter::new(2, 1);
 
 /// Renders the number of letters that wait, and the form.
 pub(super) async fn section(
@@ -79,7 +79,9 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
         }
         let plan = plan(&name, form.fields.text("skip") == "1");
         let busy = || Error::Invalid("the console is busy: try again later".into());
-        let _turn = timeout(TURN_WAIT, TURNS.take(form.allowance())).await.map_err(|_| busy())?;
+        let _permit = timeout(TURN_WAIT, REPLAYING.acquire(form.allowance().tenant()))
+            .await
+            .map_err(|_| busy())?;
         let _charge = form.allowance().try_charge(REPLAY_BYTES).ok_or_else(busy)?;
         let mut report = Report::default();
         let result = plan.run(&form.admin, &mut report).await;

@@ -22,7 +22,7 @@ pub(super) async fn page(
     Path(subject): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let _turn = ASKING.take(&context.allowance).await;
+    let _permit = ASKING.acquire(context.allowance.tenant()).await;
     let _charge = context.allowance.charge_step(WORKSPACE_BYTES);
     let inquiry = context.inquire().await?;
     let registry = inquiry.registry();

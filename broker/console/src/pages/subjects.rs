@@ -4,22 +4,23 @@ use axum::http::StatusCode;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use schemas::{RegistryError, escape};
+use server::scheduling::TenantLimiter;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
 use super::layout::{in_path, is_for_reader, scrolling_table};
 use super::paging;
 use crate::query::ClusterQuery;
-use crate::search::{PAGE_WORKERS, Turns};
+use crate::search::PAGE_WORKERS;
 
 /// The ends of the names of a topic's subjects, each with the part of a record that it describes.
 const PARTS: [(&str, &str); 2] = [("-key", "Keys"), ("-value", "Values")];
 
 /// Limits the pages that ask the registry at once, and with them the memory for its replies.
-pub(super) static ASKING: Turns = Turns::new(4, 1);
+pub(super) static ASKING: TenantLimiter = TenantLimiter::new(4, 1);
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let _turn = ASKING.take(&context.allowance).await;
+    let _permit = ASKING.acquire(context.allowance.tenant()).await;
     let inquiry = context.inquire().await?;
     let content = match inquiry.ask_registry(inquiry.registry().subjects()).await {
         Ok(subjects) => list(&context, subjects).await?,

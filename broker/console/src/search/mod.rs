@@ -14,7 +14,6 @@ mod histogram;
 mod level;
 mod page;
 mod scan;
-mod turns;
 mod window;
 mod workers;
 mod workspace;
@@ -26,14 +25,13 @@ use bytes::Bytes;
 use client::consumer::Record;
 use client::filter::Filter;
 use protocol::ids::TopicPartition;
-use server::scheduling::Charge;
+use server::scheduling::{Charge, TenantLimiter};
 use tokio::time::timeout_at;
 
 pub(crate) use framing::Parts;
 pub(crate) use histogram::{Counts, Histogram};
 pub(crate) use level::Level;
 pub(crate) use scan::{Goal, Scan};
-pub(crate) use turns::Turns;
 pub(crate) use workers::PAGE_WORKERS;
 
 use crate::allowance::Allowance;
@@ -45,7 +43,7 @@ const BUDGET_BYTES: usize = 64 << 20;
 const OVERHEAD_BYTES: usize = 64;
 
 /// Limits the searches of pages that run at once, and with them their memory.
-static RUNNING: Turns = Turns::new(4, 3);
+static RUNNING: TenantLimiter = TenantLimiter::new(4, 3);
 
 /// The records to search for.
 #[derive(Clone, Debug, Default)]
@@ -97,7 +95,7 @@ impl Search {
             Scan::new(search, Goal::QuickPage, cluster, &inquiry.schemas, user, stretches);
         let deadline = inquiry.step_deadline();
         let advance = async {
-            let _turn = RUNNING.take(user).await;
+            let _permit = RUNNING.acquire(user.tenant()).await;
             scan.advance(inquiry, deadline).await;
         };
         // A window changes the scan only when it completes, so the deadline may cancel it at any point.

@@ -10,12 +10,13 @@ use client::consumer::Peek;
 use client::{Cluster, Error, ErrorCode};
 use futures::stream::{FuturesUnordered, StreamExt};
 use protocol::ids::{TimestampMs, TopicPartition};
+use server::scheduling::TenantLimiter;
 use tokio::time::Instant;
 
 use super::page::Page;
 use super::window::{Reader, Tally, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
-use super::{BUDGET_BYTES, Found, Search, Stretch, Turns};
+use super::{BUDGET_BYTES, Found, Search, Stretch};
 use crate::allowance::Allowance;
 use crate::query::{ClusterQuery, sentence};
 use crate::schema_cache::{SchemaCache, TOO_SLOW};
@@ -36,7 +37,7 @@ const CONCURRENT_ROOM_BYTES: usize = 24 << 20;
 const TURN_TIME: Duration = Duration::from_millis(400);
 
 /// Limits the scans without a budget that read at once, and with them the memory for fetches. Those of one user take turns.
-static READING: Turns = Turns::new(4, 1);
+static READING: TenantLimiter = TenantLimiter::new(4, 1);
 
 /// The point at which a scan ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,7 +152,7 @@ impl Scan {
 
     /// Waits for the user's turn, and advances until that ends. The caller must wait for [`Self::throttle`] before the next turn.
     pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery) {
-        let _turn = READING.take(&self.reader.user).await;
+        let _permit = READING.acquire(self.reader.user.tenant()).await;
         self.advance(inquiry, Instant::now() + TURN_TIME).await;
     }
 

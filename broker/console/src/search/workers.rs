@@ -4,33 +4,34 @@ use std::num::NonZero;
 use std::sync::LazyLock;
 use std::thread::available_parallelism;
 
-use super::Turns;
+use server::scheduling::TenantLimiter;
+
 use crate::allowance::Allowance;
 
 /// The workers of pages, which have a deadline.
-pub(crate) static PAGE_WORKERS: Workers = Workers(Turns::new(4, 3));
+pub(crate) static PAGE_WORKERS: Workers = Workers(TenantLimiter::new(4, 3));
 
 /// The workers of searches without a deadline. They take at most half of the processors.
 pub(super) static STREAM_WORKERS: LazyLock<Workers> = LazyLock::new(|| {
     let processors = available_parallelism().map_or(1, NonZero::get);
     let count = (processors / 2).clamp(1, 4);
-    Workers(Turns::new(count, count))
+    Workers(TenantLimiter::new(count, count))
 });
 
 /// A limited number of threads, on which tenants take turns.
 #[derive(Debug)]
-pub(crate) struct Workers(Turns);
+pub(crate) struct Workers(TenantLimiter);
 
 impl Workers {
-    /// Returns `None` if the work panics. The work keeps its place until it ends, even if its caller has given up on it.
+    /// Returns `None` if the work panics. The work keeps its permit until it ends, even if its caller has given up on it.
     pub(crate) async fn run<T: Send + 'static>(
-        &'static self,
+        &self,
         user: &Allowance,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
-        let turn = self.0.take(user).await;
+        let permit = self.0.acquire(user.tenant()).await;
         let work = move || {
-            let _turn = turn;
+            let _permit = permit;
             work()
         };
         tokio::task::spawn_blocking(work).await.ok()

@@ -5,22 +5,21 @@
 //! a visitor or for another fetch.
 
 use client::consumer::Peek;
-use server::scheduling::Charge;
+use server::scheduling::{Charge, Permit, TenantLimiter};
 
-use super::turns::{Turn, Turns};
 use crate::allowance::Allowance;
 
 /// The size of the largest batch that an ordinary workspace decompresses.
 pub(super) const BATCH_BYTES: usize = 2 << 20;
 
-/// The turn for larger batches.
-static LARGE: Turns = Turns::new(1, 1);
+/// Lets one window at a time decompress larger batches.
+static LARGE: TenantLimiter = TenantLimiter::new(1, 1);
 
 /// Room for one open batch, and for the matches so far.
 #[derive(Debug)]
 pub(super) struct Workspace {
     charge: Charge,
-    large: Option<Turn>,
+    large: Option<Permit>,
 }
 
 impl Workspace {
@@ -31,11 +30,11 @@ impl Workspace {
     /// Waits until batches of any size may be decompressed.
     pub(super) async fn enlarge(&mut self, user: &Allowance) {
         if self.large.is_none() {
-            self.large = Some(LARGE.take(user).await);
+            self.large = Some(LARGE.acquire(user.tenant()).await);
         }
     }
 
-    /// Lets other windows have the turn for large batches.
+    /// Lets other windows have the permit for large batches.
     pub(super) fn shrink(&mut self, match_bytes: usize) {
         self.large = None;
         self.end_job(match_bytes);

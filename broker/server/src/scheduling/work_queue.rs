@@ -1,22 +1,13 @@
 //! A queue for work that takes too long to run on a connection's thread.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
-
-use parking_lot::Mutex;
 use platform::Workers;
-use tokio::sync::Semaphore;
 
-use super::Tenant;
+use super::{Tenant, TenantLimiter};
 
 /// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however many jobs each of them has.
 #[derive(Debug)]
 pub struct WorkQueue {
-    /// The maximum number of a tenant's jobs that run at once.
-    share: usize,
-    permits: Arc<Semaphore>,
-    /// For each tenant with jobs, the permits to compete for `permits`.
-    tenants: Mutex<BTreeMap<Tenant, Weak<Semaphore>>>,
+    limiter: TenantLimiter,
     workers: Workers,
 }
 
@@ -34,34 +25,21 @@ impl WorkQueue {
 
     /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a tenant's long jobs make no other wait.
     pub fn with_shares(workers: &Workers, width: usize, share: usize) -> Self {
-        let permits = Arc::new(Semaphore::new(width));
-        Self { share, permits, tenants: Mutex::default(), workers: workers.clone() }
+        Self { limiter: TenantLimiter::new(width, share), workers: workers.clone() }
     }
 
-    /// Waits for a turn, and runs the job.
+    /// Waits for a permit, and runs the job.
     pub async fn run<T: Send + 'static>(
         &self,
         tenant: &Tenant,
         job: impl FnOnce() -> T + Send + 'static,
     ) -> T {
-        let own = self.permits_of(tenant).acquire_owned().await;
-        let shared = Arc::clone(&self.permits).acquire_owned().await;
-        let permits = [shared, own].map(|permit| permit.expect("the semaphores are never closed"));
-        // The job owns the permits, because it continues if the client disconnects.
+        let permit = self.limiter.acquire(tenant).await;
+        // The job owns the permit, because it continues if the client disconnects.
         let done = self.workers.run(move || {
-            let _permits = permits;
+            let _permit = permit;
             job()
         });
         done.await.expect("a job does not panic")
-    }
-
-    fn permits_of(&self, tenant: &Tenant) -> Arc<Semaphore> {
-        let mut tenants = self.tenants.lock();
-        tenants.get(tenant).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let permits = Arc::new(Semaphore::new(self.share));
-            tenants.retain(|_, permits| permits.strong_count() > 0);
-            tenants.insert(tenant.clone(), Arc::downgrade(&permits));
-            permits
-        })
     }
 }
