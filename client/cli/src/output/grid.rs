@@ -5,10 +5,11 @@ use std::io::{self, Write};
 
 use super::abbreviations::abbreviations;
 use super::column::{Column, Kind};
-use super::fit::{GAP, Need, Rank};
+use super::fit::{Need, Rank};
 use super::listing::Listing;
 use super::paint::{Tone, paint};
 use super::reading::Reading;
+use super::table::Line;
 use super::width::{text_width, wrap};
 
 /// Text up to this width is never squeezed. It covers states, IPv4 addresses and 64-bit numbers.
@@ -85,12 +86,14 @@ impl Grid {
         cells: &[Vec<String>],
     ) -> io::Result<()> {
         for number in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            let all = self.columns.iter().zip(widths).zip(cells);
-            let padded =
-                all.filter(|((_, width), _)| **width > 0).map(|((column, width), cell)| {
-                    pad(cell.get(number).map_or("", String::as_str), *width, column.0.kind)
-                });
-            writeln!(out, "{}", Vec::from_iter(padded).join(&" ".repeat(GAP)).trim_end())?;
+            let mut line = Line::default();
+            for (((column, _), width), cell) in self.columns.iter().zip(widths).zip(cells) {
+                if *width > 0 {
+                    let text = cell.get(number).map_or("", String::as_str);
+                    line.push(text, *width, column.kind == Kind::Number);
+                }
+            }
+            line.print(out)?;
         }
         Ok(())
     }
@@ -102,11 +105,6 @@ pub(super) fn lines(reading: &Reading, width: usize) -> Vec<String> {
         return vec![reading.paint(&reading.text)];
     }
     wrap(&reading.text, width, 0).lines().map(|line| reading.paint(line)).collect()
-}
-
-fn pad(text: &str, width: usize, kind: Kind) -> String {
-    let padding = " ".repeat(width.saturating_sub(text_width(text)));
-    if kind == Kind::Number { padding + text } else { format!("{text}{padding}") }
 }
 
 fn need(column: &Column, readings: &[Reading], is_whole: bool) -> Need {

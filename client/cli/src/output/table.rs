@@ -1,53 +1,74 @@
-//! Tables for users.
+//! The table printer: pads cells to the widths of their columns, on a terminal and in a pipe.
 
 use std::io::{self, Write};
 
-use comfy_table::{CellAlignment, Table};
+use super::fit::GAP;
+use super::width::text_width;
 
-/// Columns with headings. Numbers are right-aligned.
+/// A table whose columns are as wide as their widest cells.
 #[derive(Debug)]
 pub struct Columns {
-    table: Table,
+    /// The rows, beginning with the headings if they are shown.
+    rows: Vec<Vec<String>>,
+    widths: Vec<usize>,
+    right_aligned: Vec<usize>,
 }
 
 impl Columns {
     /// Creates a table with these columns. The headings may be hidden.
     pub fn new<'a>(headings: impl IntoIterator<Item = &'a str>, are_shown: bool) -> Self {
-        let mut table = Table::new();
-        table.load_preset(comfy_table::presets::NOTHING);
-        let headings: Vec<&str> = headings.into_iter().collect();
-        match are_shown {
-            true => table.set_header(headings),
-            // An empty header row creates the columns now. Otherwise, they would not exist until the first row is added.
-            false => table.set_header(vec![""; headings.len()]),
-        };
-        for column in table.column_iter_mut() {
-            column.set_padding((0, 2));
+        let headings: Vec<String> = headings.into_iter().map(str::to_owned).collect();
+        let widths = vec![1; headings.len()];
+        let mut table = Self { rows: Vec::new(), widths, right_aligned: Vec::new() };
+        if are_shown {
+            table.row(headings);
         }
-        Self { table }
+        table
     }
 
     /// Right-aligns these columns, counted from 0.
-    pub fn right(mut self, columns: &[usize]) -> Self {
-        for column in columns {
-            if let Some(column) = self.table.column_mut(*column) {
-                column.set_cell_alignment(CellAlignment::Right);
-            }
-        }
-        self
+    pub fn right(self, columns: &[usize]) -> Self {
+        Self { right_aligned: columns.to_vec(), ..self }
     }
 
-    /// Adds a row.
+    /// Adds a row, with a cell for each column.
     pub fn row(&mut self, cells: impl IntoIterator<Item = String>) {
-        self.table.add_row(cells);
+        let cells: Vec<String> = cells.into_iter().collect();
+        for (width, cell) in self.widths.iter_mut().zip(&cells) {
+            *width = text_width(cell).max(*width);
+        }
+        self.rows.push(cells);
     }
 
-    /// Prints the table without trailing spaces, and without an empty header row.
+    /// Prints the table.
     pub fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        let lines = self.table.lines().enumerate();
-        for (_, line) in lines.filter(|(at, line)| *at > 0 || !line.trim().is_empty()) {
-            writeln!(out, "{}", line.trim_end())?;
+        for row in &self.rows {
+            let mut line = Line::default();
+            for (column, (cell, width)) in row.iter().zip(&self.widths).enumerate() {
+                line.push(cell, *width, self.right_aligned.contains(&column));
+            }
+            line.print(out)?;
         }
         Ok(())
+    }
+}
+
+/// One line of a table.
+#[derive(Debug, Default)]
+pub(super) struct Line(String);
+
+impl Line {
+    /// Adds a cell, which may be painted.
+    pub(super) fn push(&mut self, cell: &str, width: usize, is_right_aligned: bool) {
+        let padding = width.saturating_sub(text_width(cell));
+        let before = if is_right_aligned { padding } else { 0 };
+        self.0 += &" ".repeat(before);
+        self.0 += cell;
+        self.0 += &" ".repeat(padding - before + GAP);
+    }
+
+    /// Prints the line without trailing spaces.
+    pub(super) fn print(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{}", self.0.trim_end())
     }
 }

@@ -6,9 +6,9 @@ use client::error::Error;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicPartition};
 
-use super::describe::columns;
 use super::options::GROUP;
 use super::{Call, Family, MISSING, print_error};
+use crate::kafka_scripts::table::columns;
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
 /// The outcome for each partition's offset.

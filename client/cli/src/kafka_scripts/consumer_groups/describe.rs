@@ -5,6 +5,7 @@ use client::admin::GroupDescription;
 use super::options::{MEMBERS, OFFSETS, STATE, VERBOSE};
 use super::rows::Row;
 use super::{Call, Family, MISSING, print_error};
+use crate::kafka_scripts::table::{Width, columns, lines};
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
 impl Call<'_> {
@@ -152,33 +153,6 @@ impl Call<'_> {
         output.text(format!("\n{}\n{}", columns(&header, &widths), columns(&row, &widths)));
         output.line("");
     }
-}
-
-/// Formats left-aligned cells in columns of these widths, separated by spaces.
-pub(super) fn columns<T: AsRef<str>>(cells: &[T], widths: &[usize]) -> String {
-    let cell = |(cell, width): (&T, &usize)| format!("{:width$}", cell.as_ref());
-    let cells: Vec<String> = cells.iter().zip(widths).map(cell).collect();
-    cells.join(" ")
-}
-
-/// Formats a table as lines. A column has a heading and a width, or grows beyond that width with its cells.
-fn lines(layout: &[(&str, Width)], rows: &[Vec<String>]) -> Vec<String> {
-    let width = |(at, (_, width)): (usize, &(&str, Width))| match *width {
-        Width::Fixed(width) => width,
-        Width::AtLeast(width) => rows.iter().map(|row| row[at].len()).fold(width, usize::max),
-    };
-    let widths: Vec<usize> = layout.iter().enumerate().map(width).collect();
-    let header: Vec<&str> = layout.iter().map(|(heading, _)| *heading).collect();
-    std::iter::once(columns(&header, &widths))
-        .chain(rows.iter().map(|row| columns(row, &widths)))
-        .collect()
-}
-
-/// The width of a column.
-#[derive(Clone, Copy)]
-pub(super) enum Width {
-    Fixed(usize),
-    AtLeast(usize),
 }
 
 /// Formats a value that may be missing.

@@ -3,8 +3,8 @@
 use client::admin::ListedGroup;
 
 use super::Call;
-use super::describe::Width;
 use super::options::{STATE, TYPE};
+use crate::kafka_scripts::table::Width;
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
 /// The possible states of a consumer group.

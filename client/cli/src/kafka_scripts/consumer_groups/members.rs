@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use client::admin::{GroupDescription, GroupMember};
 use protocol::ids::TopicPartition;
 
-use super::describe::columns;
 use super::options::VERBOSE;
 use super::{Call, MISSING};
 use crate::kafka_scripts::Output;
 use crate::kafka_scripts::java::join;
+use crate::kafka_scripts::table::columns;
 
 /// The layout of a group's table.
 struct Table {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use protocol::ids::{Offset, PartitionIndex, TopicPartition};
 
-use super::describe::columns;
 use crate::kafka_scripts::java::topic_name;
+use crate::kafka_scripts::table::columns;
 use crate::kafka_scripts::{JavaException, Output, hash_order, partition_hash};
 
 /// The new offset of each partition.

@@ -3,9 +3,9 @@
 use client::admin::{GroupDescription, GroupMember};
 
 use crate::kafka_scripts::consumer_groups::Call;
-use crate::kafka_scripts::consumer_groups::describe::Width::{self, AtLeast, Fixed};
 use crate::kafka_scripts::consumer_groups::describe::or_missing;
 use crate::kafka_scripts::consumer_groups::options::{MEMBERS, STATE};
+use crate::kafka_scripts::table::Width::{self, AtLeast, Fixed};
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
 const OFFSET_COLUMNS: &[(&str, Width)] = &[

@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
 
-use super::describe::Width;
 use super::options::{
     ALL_TOPICS, DELETE, DESCRIBE, EXECUTE, EXPORT, GROUP, LIST, RESET_OFFSETS, TOPIC,
 };
 use super::plan::{self, Plan};
 use super::{Call, Family, conclude, connect, print_error};
+use crate::kafka_scripts::table::Width;
 use crate::kafka_scripts::{
     JavaException, Output, Parsed, Script, Stop, hash_order, partition_hash, start,
 };

@@ -5,10 +5,10 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::messages::streams::{Assignment, DescribedGroup};
 
 use super::options::TOPOLOGY;
-use crate::kafka_scripts::consumer_groups::describe::Width::{self, AtLeast, Fixed};
 use crate::kafka_scripts::consumer_groups::describe::or_missing;
 use crate::kafka_scripts::consumer_groups::options::{MEMBERS, STATE, VERBOSE};
 use crate::kafka_scripts::consumer_groups::{Call, print_error};
+use crate::kafka_scripts::table::Width::{self, AtLeast, Fixed};
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_order, partition_hash};
 
 const MEMBER_COLUMNS: &[(&str, Width)] = &[

@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 use client::admin::CommittedOffset;
 use protocol::ids::TopicPartition;
 
-use super::describe::columns;
 use super::options::{
     DELETE, DESCRIBE, EXECUTE, EXPORT, FROM_FILE, GROUP, LIST, RESET_OFFSETS, refuse,
 };
 use super::plan::{self, Plan};
 use super::{Call, Family, conclude, connect, print_error};
+use crate::kafka_scripts::table::columns;
 use crate::kafka_scripts::{JavaException, Output, Script, Stop, hash_map_order, start};
 use options::PARSER;
 pub(super) use options::{ALL_INPUT_TOPICS, INPUT_TOPIC};
