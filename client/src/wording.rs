@@ -1,5 +1,7 @@
 //! Sizes, counts and lists, as messages word them.
 
+use std::fmt::Display;
+
 /// Formats a size as `12 B`, `1.5 KiB` or `3.0 MiB`, in units of 1024.
 pub fn size(bytes: u64) -> String {
     const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
@@ -28,6 +30,22 @@ pub fn grouped(count: u64) -> String {
 /// Formats a count: `1 partition`, `2 partitions`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns the form of a word that agrees with a count.
+pub const fn agree<'a>(number: usize, singular: &'a str, plural: &'a str) -> &'a str {
+    if number == 1 { singular } else { plural }
+}
+
+/// Joins items with commas, and with `conjunction` before the last one.
+pub fn list(items: impl IntoIterator<Item = impl Display>, conjunction: &str) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.split_last() {
+        Some((last, others)) if !others.is_empty() => {
+            format!("{} {conjunction} {last}", others.join(", "))
+        }
+        _ => items.concat(),
+    }
 }
 
 /// Describes the records behind an open transaction. `offsets` counts from the last stable offset, and may include markers.

@@ -1,4 +1,4 @@
-//! The rules for the health of partitions, the lag of groups and the [`Verdict`] about pipelines, which the commands, the web console
+//! The rules for outages, the health of partitions, the lag of groups and the [`Verdict`] about pipelines, which the commands, the web console
 //! and the metrics share.
 //!
 //! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a broker's own metadata. Brokers measure
@@ -6,6 +6,7 @@
 
 mod groups;
 mod lag;
+mod outage;
 mod pipelines;
 mod problem;
 mod refusals;
@@ -18,6 +19,7 @@ mod verdict;
 mod words;
 
 pub use self::lag::{lag, unread};
+pub use self::outage::{NodeFacts, Outage, UnavailableBroker, Voter, broker_name, quorum_advice};
 pub use self::pipelines::PipelineFacts;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};

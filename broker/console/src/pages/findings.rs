@@ -6,9 +6,10 @@ use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use client::health::quorum_advice;
 use maud::{Markup, html};
 
-use super::diagnosis::{Finding, Severity, diagnose, start_advice};
+use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{BANNER, layout, starting};
 use super::pipelines::Pipelines;
 use super::viewer::Viewer;
@@ -95,7 +96,8 @@ fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
             "An election needs {majority} of {}.",
             count(voters.len(), "controller")
         ));
-        advice = start_advice("node", &down, majority.saturating_sub(voters.len() - down.len()));
+        let ids: Vec<_> = voters.iter().map(|(id, _)| *id).collect();
+        advice = quorum_advice("node", &ids, &down);
     }
     if !down.is_empty() {
         let (noun, verb) = (agree(down.len(), "Node", "Nodes"), agree(down.len(), "does", "do"));

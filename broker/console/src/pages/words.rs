@@ -1,7 +1,6 @@
 //! Formats counts, lists and times for use in sentences.
 
-use std::fmt::Display;
-
+pub(super) use client::wording::{agree, list};
 use jiff::Timestamp;
 use protocol::ids::{TimestampMs, TopicPartition};
 
@@ -17,22 +16,6 @@ const PARTITIONS_MAX: usize = 6;
 /// Formats a count with its noun: "1 broker", "2 brokers".
 pub(super) fn count(number: usize, noun: &str) -> String {
     format!("{} {noun}{}", numbers::whole(number as u64), agree(number, "", "s"))
-}
-
-/// Returns the form of a word that agrees with a count.
-pub(super) const fn agree<'a>(number: usize, singular: &'a str, plural: &'a str) -> &'a str {
-    if number == 1 { singular } else { plural }
-}
-
-/// Joins items with commas, and with `conjunction` before the last one.
-pub(super) fn list(items: impl IntoIterator<Item = impl Display>, conjunction: &str) -> String {
-    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    match items.split_last() {
-        Some((last, others)) if !others.is_empty() => {
-            format!("{} {conjunction} {last}", others.join(", "))
-        }
-        _ => items.concat(),
-    }
 }
 
 /// Names the first of `total` partitions: "orders-0, -1, logs-3 and 7 more". Returns `None` if there is none to name.

@@ -12,7 +12,7 @@ use protocol::extension::DescribePipelines;
 use protocol::ids::NodeId;
 use tokio::time::timeout;
 
-use super::cluster::cause::Cause;
+use super::cluster::cause;
 use super::cluster::checks::{self, Check};
 use super::cluster::survey::{CONNECT_TIMEOUT, Survey};
 
@@ -113,15 +113,19 @@ impl Collected {
     }
 }
 
-/// Returns the cause of an outage, or else the worst condition of partitions.
-async fn of_cluster(admin: &Admin, survey: &Survey) -> Option<Finding> {
-    if let Some(Cause { detail, advice }) = Cause::of(survey) {
-        return Some(finding(
-            Severity::Error,
-            &detail,
-            &format!("{} {SEE_DOCTOR}", sentence(&advice)),
-        ));
+/// Returns the causes of an outage, or else the warnings and the worst condition of partitions.
+async fn of_cluster(admin: &Admin, survey: &Survey) -> Vec<Finding> {
+    let mut findings = cause::all(survey);
+    for finding in &mut findings {
+        finding.advice = format!("{} {SEE_DOCTOR}", finding.advice);
     }
+    if findings.iter().all(|finding| finding.severity != Severity::Error) {
+        findings.extend(of_partitions(admin, survey).await);
+    }
+    findings
+}
+
+async fn of_partitions(admin: &Admin, survey: &Survey) -> Option<Finding> {
     let checks = match timeout(CONNECT_TIMEOUT, checks::of_partitions(admin, survey)).await {
         Ok(Ok(checks)) => checks,
         Ok(Err(error)) => return Some(failure(&error)),
@@ -154,7 +158,7 @@ fn finding(severity: Severity, phrase: &str, advice: &str) -> Finding {
 }
 
 /// Turns the phrase of an error or a check into a sentence.
-fn sentence(phrase: &str) -> String {
+pub(super) fn sentence(phrase: &str) -> String {
     let mut chars = phrase.chars();
     let first = String::from_iter(chars.next().map(|first| first.to_ascii_uppercase()));
     format!("{first}{}.", chars.as_str().trim_end_matches('.'))

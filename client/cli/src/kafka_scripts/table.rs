@@ -1,4 +1,4 @@
-//! The tables of Kafka's tools. Like Java's `%-15s`, they count characters, and keep trailing spaces.
+//! The tables of Kafka's tools. Like Java's `%-15s`, they keep their trailing spaces.
 
 use super::Output;
 

@@ -119,12 +119,16 @@ fn dead_brokers_are_named_as_the_cause() {
     // Freezing them first keeps one from reporting the death of the other.
     pids.into_iter().for_each(signal::freeze);
     cluster.brokers[..2].iter_mut().for_each(Sapwood::kill);
-    let cause = format!(
-        "2 of 3 brokers (1 at {first}, 2 at {second}) are down and there is no active controller"
+    let cause = "2 of 3 brokers are down and there is no active controller.";
+    let advice = format!(
+        "No leader can be elected, and topics and settings cannot be changed. \
+         Broker 1 ({first}) is down. Broker 2 ({second}) is down. \
+         Start broker 1 or 2. If it is running, check its log and the network. \
+         If the disks are lost for good, see `sapwood server recover-quorum --help`."
     );
     let failed = || health(&at).into_iter().filter(|row| row.contains("| false |")).collect();
     let expected = [
-        &format!("cause | false | {cause}: start broker 1 or 2"),
+        &format!("cause | false | {cause} {advice}"),
         "a controller is active",
         "brokers respond",
         "partitions have a leader",
@@ -132,8 +136,6 @@ fn dead_brokers_are_named_as_the_cause() {
         "acks=all writes are possible | false | orders-0; orders-1; orders-2",
     ];
     await_rows(&expected, failed);
-    let advice = "start broker 1 or 2; if it is running, check its log and the network; \
-        if the disks are lost for good, see `sapwood server recover-quorum --help`";
     let findings = doctor(&at);
     assert_eq!(findings[0], format!("cause | wrong | {cause} | {advice}"));
     assert!(findings.iter().any(|row| row.starts_with("pipelines | warning")), "{findings:#?}");
@@ -143,11 +145,31 @@ fn dead_brokers_are_named_as_the_cause() {
         assert_eq!(run_cli(&cluster, command).code, Some(10), "{command:?}");
     }
     cluster.brokers[1].restart().expect("the second broker restarts");
-    let cause = format!("cause | false | broker 1 at {first} is down: start broker 1");
+    let cause = format!("cause | false | Broker 1 ({first}) is down. Start broker 1.");
     let expected = [&cause, "no broker is fenced", "replicas are in sync"];
     await_rows(&expected, || {
         health(&at).into_iter().filter(|row| row.contains("| false |")).collect()
     });
+}
+
+#[test]
+fn a_dead_controller_is_a_warning_while_the_others_have_a_majority() {
+    let mut cluster = Cluster::with_controllers(1).expect("four nodes");
+    let at = cluster.bootstrap();
+    let has_three_voters = || {
+        let quorum = run_sapwood(&at, "cluster quorum").ok()?;
+        // The third one is listed as the leader.
+        (quorum.matches(" voter ").count() == 2).then_some(())
+    };
+    wait::until("three voters", LIMIT, has_three_voters).expect("the controllers vote");
+    cluster.controllers[2].kill();
+    let cause = "Controller 103 does not respond to the active controller.";
+    let advice = "The cluster needs 2 of its 3 controllers, and has 2. Start node 103.";
+    let row = format!("warning | true | {cause} {advice}");
+    await_rows(&[&row], || health(&at).into_iter().take(1).collect());
+    succeeds_in_time(&cluster, &["cluster", "health"]);
+    let row = format!("controllers | warning | {cause} | {advice}");
+    await_rows(&[&row], || doctor(&at).into_iter().filter(|one| one.contains(cause)).collect());
 }
 
 /// Previously, all brokers were up and nothing said that the partition would wait for an operator forever.
@@ -161,8 +183,8 @@ fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
     cluster.brokers[2].kill();
     std::fs::remove_dir_all(cluster.brokers[2].properties().log_dir()).expect("remove the data");
     cluster.brokers[2].restart().expect("the broker starts with an empty disk");
-    let cause = "cause | false | partitions of single have no replica that is known to have every acknowledged record: \
-        if the lost disk cannot be brought back, accept the loss with `sapwood topic elect --unclean single`";
+    let cause = "cause | false | Partitions of single have no replica that is known to have every acknowledged record. \
+        If the lost disk cannot be brought back, accept the loss with `sapwood topic elect --unclean single`.";
     await_rows(&[cause], || health(&at).into_iter().take(1).collect());
     let mut describe = sapwood_command().expect("the binary");
     describe.args(["group", "describe", "reader", "--timeout", "1h", "-b", &at]);
@@ -192,7 +214,7 @@ async fn a_broker_that_advertises_an_unreachable_address_does_not_lead() {
     let topic = create(&client, 1, &[3, 1, 2], 2).await;
     until(&client, &topic, |leader, isr| leader.is_some() && isr == nodes(&[1, 2])).await;
     write(&client, &topic, 1, 0..10).await;
-    let cause = format!("cause | false | broker 3 at {nowhere} is down or unreachable");
+    let cause = format!("cause | false | Broker 3 ({nowhere}) is down or unreachable");
     let at = cluster.brokers[0].address().to_string();
     await_rows(&[&cause], || health(&at).into_iter().take(1).collect());
 }
@@ -247,7 +269,7 @@ fn a_watch_outlives_its_bootstrap_broker() {
     };
     prints("brokers respond");
     cluster.brokers[0].stop().expect("the first broker stops");
-    prints(&format!("broker 1 at {first} is down"));
+    prints(&format!("Broker 1 ({first}) is down"));
 }
 
 /// Previously, a voter counted as running for three seconds after its last fetch.

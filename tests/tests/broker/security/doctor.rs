@@ -65,7 +65,7 @@ fn an_expired_certificate_of_one_broker_is_named_as_the_cause() {
     let words = ["cluster", "health", "-b", address, "-X", "security.protocol=SSL", "-X", &ca];
     let health = || CmdOutput::by_sapwood(&words).expect("sapwood runs").out;
     let is_cause = |row: &str| {
-        row.contains("broker 3 is running, but TLS fails")
+        row.contains("Broker 3 is running, but TLS fails")
             && row.contains("certificate has expired")
     };
     wait::until("the cause", LIMIT, || health().lines().any(is_cause).then_some(()))

@@ -7,11 +7,11 @@ mod effects;
 #[cfg(test)]
 mod tests;
 
-use client::health::Condition;
+use client::health::{Condition, NodeFacts, Outage, UnavailableBroker, Voter, broker_name};
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
-use super::words::{self, agree, count, list};
+use super::words::{self, agree, count};
 use crate::condition::UnhealthyPartition;
 use crate::report::LogDir;
 use crate::snapshot::{ClusterSnapshot, Member, Status};
@@ -55,10 +55,9 @@ pub(super) fn diagnose(
         if snapshot.is_cut_off || active.is_some() {
             return vec![cut_off(snapshot.here, active.map(|member| member.id))];
         }
-        diagnosis.no_controller();
-    } else {
-        diagnosis.down_brokers();
-        diagnosis.down_controllers();
+    }
+    for outage in node_facts(snapshot).outages() {
+        diagnosis.outage(outage);
     }
     for member in &snapshot.members {
         let dirs = member.report.iter().flat_map(|report| &report.log_dirs);
@@ -105,59 +104,28 @@ struct Diagnosis<'a> {
 }
 
 impl<'a> Diagnosis<'a> {
-    fn no_controller(&mut self) {
-        let (snapshot, down) = (self.snapshot, self.down());
-        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| snapshot.is_down(*id)));
-        let rejecting =
-            snapshot.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
-        let mut sentences = effects.sentences();
-        if rejecting == snapshot.partitions && rejecting > 0 {
-            sentences.insert(0, "Nothing can be written with acks=all.".into());
-        }
-        sentences
-            .push("No leader can be elected, and topics and settings cannot be changed.".into());
-        sentences.extend(down.iter().map(|member| self.outage(member)));
-        let cause = match down.len() {
-            0 => "There is no active controller.".to_owned(),
-            _ => format!("{} and there is no active controller.", self.share_down(&down)),
-        };
-        self.add(Severity::Critical, cause, sentences, &quorum_advice(snapshot), "/brokers");
-    }
-
-    fn down_brokers(&mut self) {
-        let (snapshot, down) = (self.snapshot, self.down());
-        let effects = self.claim(|troubled| troubled.blamed.iter().any(|id| snapshot.is_down(*id)));
-        let mut sentences = effects.sentences();
-        let (cause, details) = match down[..] {
-            [] => return,
-            [only] => (self.outage(only), format!("/brokers/{}", only.id)),
-            _ => {
-                sentences.extend(down.iter().map(|member| self.outage(member)));
-                (format!("{}.", self.share_down(&down)), "/brokers".to_owned())
-            }
-        };
-        let advice = format!(
-            "Start {} {}. If {} running, check the network.",
-            agree(down.len(), "broker", "brokers"),
-            list(down.iter().map(|member| member.id), "and"),
-            agree(down.len(), "it is", "they are"),
-        );
-        self.add(effects.severity(), cause, sentences, &advice, &details);
-    }
-
-    /// Reports the voters that are not brokers. The others have been reported as brokers.
-    fn down_controllers(&mut self) {
+    /// Reports an outage, with its effects on partitions.
+    fn outage(&mut self, outage: Outage) {
         let snapshot = self.snapshot;
-        let silent = snapshot.voters.iter().filter(|(_, is_silent)| *is_silent);
-        let heard = snapshot.voters.len() - silent.clone().count();
-        for (id, _) in silent.filter(|(id, _)| snapshot.member(*id).is_none()) {
-            let cause = format!("Controller {id} does not respond to the active controller.");
-            let (all, needed) = (snapshot.voters.len(), snapshot.voters.len() / 2 + 1);
-            let effect =
-                format!("The cluster needs {needed} of its {all} controllers, and has {heard}.");
-            let advice = format!("Start node {id}. If it is running, check the network.");
-            self.add(Severity::Degraded, cause, vec![effect], &advice, "/brokers");
+        let effects =
+            self.claim(|troubled| troubled.blamed.iter().any(|id| outage.brokers.contains(id)));
+        let mut severity = effects.severity();
+        let mut sentences = effects.sentences();
+        let mut page = match outage.brokers[..] {
+            [only] => format!("/brokers/{only}"),
+            _ => "/brokers".to_owned(),
+        };
+        if snapshot.controller.is_none() {
+            severity = Severity::Critical;
+            page = "/brokers".to_owned();
+            let rejecting =
+                snapshot.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
+            if rejecting == snapshot.partitions && rejecting > 0 {
+                sentences.insert(0, "Nothing can be written with acks=all.".into());
+            }
         }
+        sentences.extend(outage.details);
+        self.add(severity, outage.cause, sentences, &outage.advice, &page);
     }
 
     /// Reports a log dir; returns `None` if it works.
@@ -182,29 +150,25 @@ impl<'a> Diagnosis<'a> {
 
     fn status(&mut self, member: &Member) {
         let (severity, problem, advice) = match member.status {
-            Status::Up | Status::Down => return,
+            Status::Up | Status::Down | Status::Silent => return,
             Status::Stopping => (
                 Severity::Notice,
-                "is stopping".to_owned(),
+                "is stopping",
                 "Wait until it is back and in sync before you stop another broker.",
             ),
             Status::ReadOnly => (
                 Severity::Degraded,
-                "cannot write, or other brokers cannot reach it".to_owned(),
+                "cannot write, or other brokers cannot reach it",
                 "Check its disks, its advertised.listeners and the network.",
             ),
             Status::Fenced => (
                 Severity::Degraded,
-                "is running, but the controller has fenced it".to_owned(),
+                "is running, but the controller has fenced it",
                 "Check its log, and its connection to the controllers.",
             ),
-            Status::Silent => (
-                Severity::Degraded,
-                format!("does not respond to node {}", self.snapshot.here),
-                "If it is down, the controller will fence it in a few seconds. Otherwise check the network.",
-            ),
         };
-        self.blame(member, severity, format!("{} {problem}.", introduce(member)), advice);
+        let name = broker_name(member.id, &member.address, member.rack.as_deref());
+        self.blame(member, severity, format!("{name} {problem}."), advice);
     }
 
     fn hanging_transactions(&mut self) {
@@ -282,52 +246,30 @@ impl<'a> Diagnosis<'a> {
         let (advice, details) = (advice.to_owned(), details.to_owned());
         self.findings.push(Finding { severity, cause, effects, advice, details });
     }
+}
 
-    fn down(&self) -> Vec<&'a Member> {
-        self.snapshot.members.iter().filter(|member| member.status == Status::Down).collect()
-    }
-
-    fn share_down(&self, down: &[&Member]) -> String {
-        let all = count(self.snapshot.members.len(), "broker");
-        format!("{} of {all} {} down", down.len(), agree(down.len(), "is", "are"))
-    }
-
-    fn outage(&self, member: &Member) -> String {
-        let name = introduce(member);
-        match member.fenced_since {
-            Some(at) => {
-                format!("{name} has been down since {}.", words::time(at, self.snapshot.taken))
-            }
-            None => format!("{name} is down."),
+/// Returns the facts for the diagnosis of outages, which the console shares with the commands.
+fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
+    let mut facts = NodeFacts {
+        observer: format!("node {}", snapshot.here),
+        broker_count: snapshot.members.len(),
+        lacks_controller: snapshot.controller.is_none(),
+        ..NodeFacts::default()
+    };
+    for member in &snapshot.members {
+        if matches!(member.status, Status::Down | Status::Silent) {
+            let since = member.fenced_since.filter(|_| member.status == Status::Down);
+            facts.unavailable.push(UnavailableBroker {
+                id: member.id,
+                address: member.address.clone(),
+                rack: member.rack.as_deref().map(str::to_owned),
+                is_fenced: snapshot.controller.is_some() && member.status == Status::Down,
+                fenced_since: since.map(|at| words::time(at, snapshot.taken)),
+            });
         }
     }
-}
-
-/// Names a broker with its address and rack.
-fn introduce(member: &Member) -> String {
-    let rack = member.rack.as_ref().map(|rack| format!(", rack {rack}")).unwrap_or_default();
-    format!("Broker {} ({}{rack})", member.id, member.address)
-}
-
-/// Says which nodes to start so that a majority of the controllers runs.
-fn quorum_advice(snapshot: &ClusterSnapshot) -> String {
-    let voters: Vec<NodeId> = snapshot.voters.iter().map(|(id, _)| *id).collect();
-    let majority = voters.len() / 2 + 1;
-    if voters.iter().any(|id| snapshot.member(*id).is_none()) {
-        let all = list(&voters, "and");
-        return format!(
-            "Check that at least {majority} of the controllers ({all}) run and reach each other."
-        );
+    for &(id, is_silent) in &snapshot.voters {
+        facts.voters.push(Voter { id, is_broker: snapshot.member(id).is_some(), is_silent });
     }
-    let down: Vec<NodeId> = voters.iter().copied().filter(|id| snapshot.is_down(*id)).collect();
-    start_advice("broker", &down, majority.saturating_sub(voters.len() - down.len()))
-}
-
-/// Says that `needed` of the nodes that are down must be started.
-pub(super) fn start_advice(noun: &str, down: &[NodeId], needed: usize) -> String {
-    match needed {
-        0 => "An election takes a few seconds. If this lasts, check the network between the controllers.".into(),
-        1 => format!("Start {noun} {}.", list(down, "or")),
-        _ => format!("Start {needed} of the {noun}s {}.", list(down, "and")),
-    }
+    facts
 }

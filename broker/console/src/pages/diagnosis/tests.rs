@@ -69,7 +69,7 @@ fn a_dead_broker_is_one_finding_that_begins_with_the_partitions_that_reject_writ
     let expected = "Critical: Broker 3 (three:9093, rack c) has been down since 04:04 UTC. \
         3 partitions are offline and reject reads and writes: old-audit-0, -1, -2. \
         51 partitions are under-replicated, but accept writes: orders-0, __consumer_offsets-0, -1, -2, -3, -4, -5 and 44 more. \
-        Start broker 3. If it is running, check the network.";
+        Start broker 3. If it is running, check its log and the network.";
     assert_eq!(read(&snapshot), [expected]);
     snapshot.taken = TimestampMs(86_400_000);
     assert!(read(&snapshot)[0].contains("since 1970-01-01 04:04 UTC."));
@@ -87,7 +87,9 @@ fn the_loss_of_the_majority_says_which_brokers_to_start() {
         1 partition is offline and rejects reads and writes: logs-0. \
         4 partitions cannot acknowledge writes with acks=all: orders-0, -1, -2, -3. \
         No leader can be elected, and topics and settings cannot be changed. \
-        Broker 2 (two:9093, rack b) is down. Broker 3 (three:9093, rack c) is down. Start broker 2 or 3.";
+        Broker 2 (two:9093, rack b) is down. Broker 3 (three:9093, rack c) is down. Start broker 2 or 3. \
+        If it is running, check its log and the network. \
+        If the disks are lost for good, see `sapwood server recover-quorum --help`.";
     assert_eq!(read(&snapshot), [expected]);
 }
 
@@ -96,12 +98,21 @@ fn controllers_that_are_not_brokers_are_named_separately() {
     let mut snapshot = cluster();
     snapshot.voters = vec![(NodeId(101), false), (NodeId(102), false), (NodeId(103), true)];
     let expected = "Degraded: Controller 103 does not respond to the active controller. \
-        The cluster needs 2 of its 3 controllers, and has 2. Start node 103. If it is running, check the network.";
+        The cluster needs 2 of its 3 controllers, and has 2. Start node 103. If it is running, check its log and the network.";
     assert_eq!(read(&snapshot), [expected]);
     snapshot.controller = None;
     let found = read(&snapshot).concat();
     assert!(found.starts_with("Critical: There is no active controller."), "{found}");
     assert!(found.contains("at least 2 of the controllers (101, 102 and 103)"), "{found}");
+}
+
+#[test]
+fn a_silent_broker_that_is_not_fenced_may_only_be_unreachable() {
+    let mut snapshot = cluster();
+    snapshot.members[2].status = Status::Silent;
+    let expected = "Degraded: Broker 3 (three:9093, rack c) is down or unreachable from node 1. \
+        Start broker 3. If it is running, check its advertised.listeners and the network.";
+    assert_eq!(read(&snapshot), [expected]);
 }
 
 #[test]

@@ -5,9 +5,10 @@ use std::ops::ControlFlow;
 
 use clap::Args;
 use client::cluster::Cluster;
+use client::health::{Finding, Severity};
 use protocol::ids::NodeId;
 
-use super::cause::Cause;
+use super::cause;
 use super::checks::{self, Check};
 use super::survey::{Survey, responsive_admin};
 use crate::brokers::BrokerArgs;
@@ -70,25 +71,29 @@ impl Health {
         // Each round has new connections, since an open connection does not show that its broker still responds.
         let admin = responsive_admin(cluster).await;
         *cluster = admin.cluster().clone();
-        let (cause, mut checks) = match self.can_stop {
-            Some(id) => (None, checks::can_stop(&admin, NodeId(id)).await?),
+        let (causes, mut checks) = match self.can_stop {
+            Some(id) => (Vec::new(), checks::can_stop(&admin, NodeId(id)).await?),
             None => {
                 let survey = Survey::of(&admin).await?;
-                (Cause::of(&survey), checks::all(&admin, &survey).await?)
+                (cause::all(&survey), checks::all(&admin, &survey).await?)
             }
         };
         checks.sort_by_key(Check::is_ok);
         if !self.quiet {
-            self.output.print(out, &listing(cause, &checks))?;
+            self.output.print(out, &listing(&causes, &checks))?;
         }
         Ok((checks.len(), checks.iter().filter(|check| !check.is_ok()).count()))
     }
 }
 
-fn listing(cause: Option<Cause>, checks: &[Check]) -> Listing {
+fn listing(causes: &[Finding], checks: &[Check]) -> Listing {
     let mut listing = Listing::new(COLUMNS);
-    if let Some(Cause { detail, advice }) = cause {
-        listing.row(["cause".into(), false.into(), format!("{detail}: {advice}").into()]);
+    for finding in causes {
+        // A warning fails no check, so that the rows agree with the exit code.
+        let is_ok = finding.severity != Severity::Error;
+        let name = if is_ok { "warning" } else { "cause" };
+        let detail = format!("{} {}", finding.cause, finding.advice);
+        listing.row([name.into(), is_ok.into(), detail.into()]);
     }
     for check in checks {
         let detail = check.problems.join("; ");

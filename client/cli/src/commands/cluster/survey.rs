@@ -7,12 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::address::Address;
 use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker};
 use client::cluster::{Broker, Cluster, ClusterView, Lane, TopicSelection};
 use client::connection::Connection;
 use client::error::Error;
-use client::health::Replicas;
+use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter};
 use futures::future::{join_all, select_ok};
 use protocol::ids::NodeId;
 use tokio::time::timeout;
@@ -37,7 +36,7 @@ pub(crate) struct Survey {
     /// The active controller, if there is one.
     pub(crate) controller: Result<Option<NodeId>, Error>,
     /// The voters of the quorum, if they are known.
-    pub(crate) voters: Vec<NodeId>,
+    pub(crate) voters: Vec<Voter>,
     pub(crate) reassignments: Reassignments,
 }
 
@@ -62,16 +61,15 @@ impl Survey {
         let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
         // A broker that is cut off omits itself from its Metadata responses.
         let registered = described.iter().flat_map(|cluster| &cluster.brokers).map(|one| &one.id);
-        let broker_count = view.brokers.keys().chain(registered).collect::<BTreeSet<_>>().len();
+        let brokers: BTreeSet<NodeId> = view.brokers.keys().chain(registered).copied().collect();
         let fenced = described
             .map(|cluster| cluster.brokers.into_iter().filter(|broker| broker.fenced).collect());
-        let voters = quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.node);
-        let voters = voters.collect();
+        let voters = quorum.as_ref().map(|quorum| voters(quorum, &brokers)).unwrap_or_default();
         let mut survey = Self {
             view,
             unreachable,
             fenced,
-            broker_count,
+            broker_count: brokers.len(),
             controller: Ok(None),
             voters,
             reassignments,
@@ -89,12 +87,33 @@ impl Survey {
         self.view.brokers.values().filter(|broker| !self.unreachable.contains_key(&broker.id))
     }
 
-    /// Returns the brokers that are fenced or do not respond, with their addresses.
-    pub(crate) fn unavailable(&self) -> BTreeMap<NodeId, &Address> {
-        let live = self.view.brokers.values();
-        let silent = live.filter(|broker| self.unreachable.contains_key(&broker.id));
-        let fenced = self.fenced.iter().flatten().map(|broker| (broker.id, &broker.address));
-        silent.map(|broker| (broker.id, &broker.address)).chain(fenced).collect()
+    /// Returns the facts for the diagnosis of outages.
+    pub(crate) fn node_facts(&self) -> NodeFacts {
+        NodeFacts {
+            observer: "this machine".into(),
+            broker_count: self.broker_count,
+            unavailable: self.unavailable().into_values().collect(),
+            lacks_controller: self.lacks_controller(),
+            voters: self.voters.clone(),
+        }
+    }
+
+    /// Returns the brokers that are fenced or do not respond.
+    fn unavailable(&self) -> BTreeMap<NodeId, UnavailableBroker> {
+        let mut unavailable = BTreeMap::new();
+        let mut add = |id, address: String, rack, is_fenced| {
+            let broker = UnavailableBroker { id, address, rack, is_fenced, fenced_since: None };
+            unavailable.insert(id, broker);
+        };
+        for broker in self.view.brokers.values() {
+            if self.unreachable.contains_key(&broker.id) {
+                add(broker.id, broker.address.to_string(), broker.rack.clone(), false);
+            }
+        }
+        for broker in self.fenced.iter().flatten() {
+            add(broker.id, broker.address.to_string(), broker.rack.clone(), true);
+        }
+        unavailable
     }
 
     /// Returns whether the cluster is known to have no active controller.
@@ -116,6 +135,21 @@ impl Survey {
         };
         quorum.voters.iter().filter(is_up).count() > quorum.voters.len() / 2
     }
+}
+
+fn voters(quorum: &Quorum, brokers: &BTreeSet<NodeId>) -> Vec<Voter> {
+    // Only a leader knows the times of fetches, and Kafka reports them only since 3.3.
+    let has_times = quorum.voters.iter().any(|voter| voter.last_fetch.is_some());
+    let mut voters = Vec::new();
+    for voter in &quorum.voters {
+        let is_follower = quorum.leader.is_some_and(|leader| leader != voter.node);
+        voters.push(Voter {
+            id: voter.node,
+            is_broker: brokers.contains(&voter.node),
+            is_silent: has_times && is_follower && !is_heard(quorum, voter),
+        });
+    }
+    voters
 }
 
 /// Returns whether the leader of the quorum has recently heard from a voter.

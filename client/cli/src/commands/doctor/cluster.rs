@@ -3,12 +3,13 @@
 use client::admin::Admin;
 use client::cluster::{Broker, Cluster, Lane};
 use client::error::Kind;
+use client::health::Severity;
 use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
 use super::finding::{Finding, PASSED, RIGHTS, Verdict};
 use super::{disks, pipelines, queues, risks, store, transactions};
-use crate::commands::cluster::cause::Cause;
+use crate::commands::cluster::cause;
 use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
 
@@ -23,16 +24,26 @@ const NEEDED: &[ApiKey] = &[
     ApiKey::OffsetCommit,
 ];
 
-/// Checks each broker and the cluster's health. Returns the cause of an outage, if there is one, and the other findings.
-pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
+/// Checks each broker and the cluster's health. Returns the causes of an outage, and the other findings.
+pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     let admin = responsive_admin(cluster).await;
     let survey = match Survey::of(&admin).await {
         Ok(survey) => survey,
-        Err(error) => return (None, vec![Finding::failed("cluster", &error)]),
+        Err(error) => return (Vec::new(), vec![Finding::failed("cluster", &error)]),
     };
-    let cause = Cause::of(&survey)
-        .map(|Cause { detail, advice }| Finding::error("cause", detail, Some(advice)));
-    let (cause, mut findings) = (refused_login(&admin, &survey).await.or(cause), Vec::new());
+    let mut causes = Vec::new();
+    let mut findings = Vec::new();
+    if let Some(refusal) = refused_login(&admin, &survey).await {
+        causes.push(refusal);
+    } else {
+        for found in cause::all(&survey) {
+            if found.severity == Severity::Error {
+                causes.push(Finding::of_rule("cause", found));
+            } else {
+                findings.push(Finding::of_rule("controllers", found));
+            }
+        }
+    }
     for broker in survey.view.brokers.values() {
         findings.push(advertised(admin.cluster(), &survey, broker).await);
     }
@@ -43,7 +54,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
         && error.kind() == Kind::Denied
     {
         findings.push(Finding { verdict: Verdict::Warning, ..Finding::failed(RIGHTS, error) });
-        return (cause, findings);
+        return (causes, findings);
     }
     findings.extend(checks::of_nodes(&survey).into_iter().map(finding));
     findings.extend(disks::all(&admin, &survey).await);
@@ -61,7 +72,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
     if is_served && survey.unreachable.is_empty() {
         findings.extend(queues::all(&admin).await);
     }
-    (cause, findings)
+    (causes, findings)
 }
 
 /// Finds a broker whose own login the others refuse, which looks like a broken network to all other checks.

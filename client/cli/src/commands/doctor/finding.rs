@@ -1,5 +1,6 @@
 //! The results of checks.
 
+use client::health::{self, Severity};
 use client::warnings::Warning;
 
 /// The detail of a check whose name says everything.
@@ -39,14 +40,14 @@ pub(super) struct Finding {
     pub(super) detail: String,
     /// The advice, if there is any.
     pub(super) advice: Option<String>,
-    /// True if the rules for pipelines have found it. Its texts are then whole sentences.
-    pub(super) is_of_pipeline: bool,
+    /// True if its texts are whole sentences, as those of [`client::health`] are.
+    pub(super) has_sentences: bool,
 }
 
 impl Finding {
     pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
         let (check, detail) = (check.into(), detail.into());
-        Self { check, verdict: Verdict::Ok, detail, advice: None, is_of_pipeline: false }
+        Self { check, verdict: Verdict::Ok, detail, advice: None, has_sentences: false }
     }
 
     pub(super) fn warning(
@@ -56,6 +57,16 @@ impl Finding {
     ) -> Self {
         let advice = Some(advice.into());
         Self { verdict: Verdict::Warning, advice, ..Self::ok(check, detail) }
+    }
+
+    /// Converts the result of a rule of [`client::health`].
+    pub(super) fn of_rule(check: &str, found: health::Finding) -> Self {
+        let verdict = match found.severity {
+            Severity::Notice => Verdict::Ok,
+            Severity::Warning => Verdict::Warning,
+            Severity::Error => Verdict::Error,
+        };
+        Self { verdict, has_sentences: true, ..Self::warning(check, found.cause, found.advice) }
     }
 
     /// Creates the finding of a check whose request failed.

@@ -49,11 +49,12 @@ impl Doctor {
             findings.extend(machine::disk(dir));
         }
         let cluster = self.brokers.cluster()?;
-        let (addresses, (cause, others)) =
+        let (addresses, (causes, others)) =
             tokio::join!(network::bootstrap(cluster.options()), Box::pin(cluster::all(&cluster)));
         findings.extend(addresses.into_iter().chain(others));
-        findings.sort_by_key(|finding| Reverse((finding.verdict, finding.is_of_pipeline)));
-        findings.splice(..0, cause);
+        // The findings about pipelines come before the checks that have the same verdict.
+        findings.sort_by_key(|finding| Reverse((finding.verdict, finding.has_sentences)));
+        findings.splice(..0, causes);
         match terminal_width().filter(|_| self.output.format == OutputFormat::Table) {
             Some(width) => write!(out, "{}", report::render(&findings, width))?,
             None => self.output.print(out, &listing(&findings))?,

@@ -1,7 +1,7 @@
 //! Checks the pipelines, with the rules of [`client::health`].
 
 use client::admin::Admin;
-use client::health::{self, Problem, Severity};
+use client::health::Problem;
 
 use super::finding::{Finding, Verdict};
 use crate::commands::cluster::survey::Survey;
@@ -15,23 +15,16 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let brokers = survey.responding().map(|broker| broker.id);
     let collected = Collected::ask(admin, brokers).await.within(survey);
     let problems = Problem::merged(&collected.facts.problems()).into_iter();
-    let mut findings = Vec::from_iter(collected.silent_broker().map(|it| finding(CHECK, it)));
-    findings.extend(problems.map(|(kind, it)| finding(&kind.name().replace('_', " "), it)));
+    let mut findings =
+        Vec::from_iter(collected.silent_broker().map(|it| Finding::of_rule(CHECK, it)));
+    findings
+        .extend(problems.map(|(kind, it)| Finding::of_rule(&kind.name().replace('_', " "), it)));
     if findings.iter().all(|it| it.verdict == Verdict::Ok) {
         let summary = match collected.lacks_report() {
             true => Finding::warning(CHECK, collected.summary(), SEE_HEALTH),
             false => Finding::ok(CHECK, collected.summary()),
         };
-        findings.push(Finding { is_of_pipeline: true, ..summary });
+        findings.push(Finding { has_sentences: true, ..summary });
     }
     findings
-}
-
-fn finding(check: &str, health::Finding { severity, cause, advice }: health::Finding) -> Finding {
-    let verdict = match severity {
-        Severity::Notice => Verdict::Ok,
-        Severity::Warning => Verdict::Warning,
-        Severity::Error => Verdict::Error,
-    };
-    Finding { verdict, is_of_pipeline: true, ..Finding::warning(check, cause, advice) }
 }

@@ -58,12 +58,12 @@ fn paragraph(finding: &Finding) -> String {
         Verdict::Ok => label(Tone::Dim, "note"),
     };
     let detail = printable(&finding.detail);
-    let text = match finding.is_of_pipeline {
+    let text = match finding.has_sentences {
         true => paint(Tone::Bold, &detail),
         false => format!("{}: {detail}", paint(Tone::Bold, &printable(&finding.check))),
     };
     let advice = finding.advice.as_deref().map(|advice| {
-        let lead = if finding.is_of_pipeline { "" } else { "try: " };
+        let lead = if finding.has_sentences { "" } else { "try: " };
         format!("\n{lead}{}", with_commands(&printable(advice)))
     });
     format!("{label}{text}{}", advice.unwrap_or_default())
