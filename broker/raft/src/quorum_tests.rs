@@ -17,7 +17,7 @@ use rand::{RngExt, SeedableRng};
 use storage::disk::{Disk, MemDisk, read_file, write_file};
 use tokio::time::{sleep, timeout};
 
-use super::test_support::{create, deps, directory, make_log_dir, register};
+use super::test_support::{create, deps, directory, make_log_dir, register, tries_all_cases};
 use super::*;
 
 pub(crate) const MEMBERS: [i32; 3] = [1, 2, 3];
@@ -234,13 +234,17 @@ pub(crate) fn endpoints(id: i32) -> Vec<Endpoint> {
     }]
 }
 
+fn seeds() -> std::ops::Range<u64> {
+    if tries_all_cases() { 0..5 } else { 0..1 }
+}
+
 fn names(range: std::ops::Range<i32>) -> impl Iterator<Item = String> {
     range.map(|number| format!("t{number}"))
 }
 
 #[tokio::test(start_paused = true)]
 async fn three_controllers_agree_and_continue_without_one() {
-    for seed in 0..5 {
+    for seed in seeds() {
         let mut quorum = Quorum::begin(seed).await;
         quorum.create(names(0..10)).await;
         let leader = quorum.leader().await;
@@ -279,7 +283,7 @@ async fn refusal(quorum: &mut Quorum, id: i32, disk: MemDisk) -> String {
 /// A member with a stale disk could vote twice in a term, or elect a leader that lacks entries which it had acknowledged.
 #[tokio::test(start_paused = true)]
 async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
-    for seed in 0..5 {
+    for seed in seeds() {
         for victim_leads in [false, true] {
             let mut quorum = Quorum::begin(seed).await;
             quorum.create(names(0..10)).await;
@@ -302,7 +306,7 @@ async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
 /// After a power failure, the other members read the confirmed states from their disks. One disk was replaced during the outage.
 #[tokio::test(start_paused = true)]
 async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
-    for seed in 0..5 {
+    for seed in seeds() {
         let mut quorum = Quorum::begin(seed).await;
         let leader = quorum.leader().await;
         let victim = MEMBERS.into_iter().find(|id| *id != leader).expect("three members");
@@ -337,7 +341,7 @@ async fn refusal_of_empty(quorum: &mut Quorum, id: i32) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn an_isolated_leader_acknowledges_nothing_and_follows_once_it_is_back() {
-    for seed in 0..5 {
+    for seed in seeds() {
         let quorum = Quorum::begin(seed).await;
         let leader = quorum.leader().await;
         quorum.network.0.lock().cut_off.insert(leader);
@@ -355,7 +359,7 @@ async fn an_isolated_leader_acknowledges_nothing_and_follows_once_it_is_back() {
 
 #[tokio::test(start_paused = true)]
 async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
-    for seed in 0..5 {
+    for seed in seeds() {
         let mut quorum = Quorum::new(seed);
         quorum.open_with(1, &[1], endpoints(1)).await;
         let first = quorum.hosts().remove(0);
@@ -397,7 +401,7 @@ async fn an_interrupted_change_of_voters_is_completed() {
 /// Regression: Raft refused a change while another was in progress, and each change started from an outdated set of voters.
 #[tokio::test(start_paused = true)]
 async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
-    for seed in 0..5 {
+    for seed in seeds() {
         let mut quorum = Quorum::begin(seed).await;
         let leader = quorum.leader().await;
         for id in [4, 5] {

@@ -95,3 +95,8 @@ pub(crate) fn topic(name: &str) -> NewTopic {
 pub(crate) fn create(name: &str) -> CreateTopics {
     CreateTopics { topics: vec![topic(name)], validate_only: false }
 }
+
+/// Returns whether tests try all their cases, as in `tests/run extended`, or only a few.
+pub(crate) fn tries_all_cases() -> bool {
+    std::env::var_os("SAPWOOD_ALL_CASES").is_some()
+}

@@ -332,7 +332,8 @@ async fn create_until_power_fails(host: &RaftHost, from: usize) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
     let small = RaftOptions { snapshot_bytes: 1_500, segment_bytes: 2_500, ..options() };
-    for (cut, seed) in (1..400).step_by(19).zip(1..) {
+    let step = if tries_all_cases() { 19 } else { 5 * 19 };
+    for (cut, seed) in (1..400).step_by(step).zip(1..) {
         let disk = MemDisk::new();
         make_log_dir(&disk);
         let host = RaftHost::start(disk.any(), small.clone(), deps()).await.expect("opens");

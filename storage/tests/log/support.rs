@@ -134,3 +134,8 @@ pub(crate) fn start_keeping(log: &Log, bytes: u64, kept: i64) -> i64 {
 pub(crate) fn ages(log: &Log) -> Vec<Option<i64>> {
     log.segment_ages().map(|segment| segment.youngest.map(TimestampMs::get)).collect()
 }
+
+/// Returns whether tests try all their cases, as in `tests/run extended`, or only a few.
+pub(crate) fn tries_all_cases() -> bool {
+    std::env::var_os("SAPWOOD_ALL_CASES").is_some()
+}

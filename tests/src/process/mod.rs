@@ -34,7 +34,7 @@ pub use ports::free_port;
 pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};
 pub use properties::Properties;
 pub use ready::{is_serving, wait_until_serving};
-pub use sapwood::{Environment, Sapwood, binary};
+pub use sapwood::{Environment, Sapwood, binary, build};
 pub use terminal::Terminal;
 
 /// Keeps the journal from restoring a segment of a killed broker, as if its entries had never reached the disk.

@@ -18,7 +18,8 @@ const STOP_LIMIT: Duration = Duration::from_secs(60);
 /// The time limit for a build from scratch on two busy cores.
 const BUILD_LIMIT: Duration = Duration::from_secs(1800);
 
-/// The `sapwood` binary, built with the test profile on the first call in a process. `SAPWOOD_BINARY` names another one to use instead.
+/// The `sapwood` binary, built with the profile of the test on the first call in a process.
+/// `SAPWOOD_BINARY` names another one to use instead.
 pub fn binary() -> Result<&'static Path> {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
     static BUILDING: std::sync::Mutex<()> = std::sync::Mutex::new(());
@@ -29,7 +30,7 @@ pub fn binary() -> Result<&'static Path> {
     raise_file_limit()?;
     let path = match std::env::var_os("SAPWOOD_BINARY") {
         Some(path) => path.into(),
-        None => build()?,
+        None => build("--bin", "sapwood")?.join("sapwood"),
     };
     Ok(BINARY.get_or_init(|| path))
 }
@@ -44,14 +45,23 @@ fn raise_file_limit() -> Result<()> {
     setrlimit(Resource::Nofile, limit).context("raise the limit on open files")
 }
 
-fn build() -> Result<PathBuf> {
+/// Builds a binary or an example with the profile of the running test, so that an optimized test
+/// gets an optimized program. Returns the directory of that profile, such as `target/debug`.
+pub fn build(kind: &str, name: &str) -> Result<PathBuf> {
+    // The test is `target/PROFILE/deps/NAME`.
+    let test = std::env::current_exe().context("the path of the test")?;
+    let dir = test.ancestors().nth(2).context("the test is outside a target directory")?;
+    let mut profile = dir.file_name().context("the test is outside a target directory")?;
+    if profile == "debug" {
+        profile = "test".as_ref();
+    }
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(paths::workspace()).args(["build", "--quiet", "--profile=test"]);
+    cargo.current_dir(paths::workspace()).args(["build", "--quiet", "--profile"]).arg(profile);
     // With the workspace and a test selected, cargo gives the dependencies the same features as in
     // `cargo test --workspace`, and so reuses that build.
-    cargo.args(["--workspace", "--bin", "sapwood", "--test", "sim"]);
-    ran("cargo build of the broker", &mut cargo, BUILD_LIMIT)?;
-    Ok(paths::target_dir().join("debug").join("sapwood"))
+    cargo.args(["--workspace", kind, name, "--test", "sim"]);
+    ran(&format!("cargo build of {name}"), &mut cargo, BUILD_LIMIT)?;
+    Ok(dir.to_owned())
 }
 
 /// Environment variables for a broker, in addition to those of the test.

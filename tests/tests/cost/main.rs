@@ -44,6 +44,7 @@ fn attack(versions: Versions) {
 }
 
 #[test]
+#[ignore = "soak tier: measures the processor time of an optimized broker"]
 fn no_request_delays_others_or_costs_many_times_its_size() {
     attack(Versions::Newest);
 }

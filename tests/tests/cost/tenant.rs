@@ -38,7 +38,7 @@ const PROCESSOR_MAX: f64 = 2.0;
 const PUSH: Duration = Duration::from_millis(1500);
 /// The time limit for the accounts to empty. Abandoned members and sessions expire after at most two minutes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(180);
-/// The requests whose unread responses the system tier tries. The soak tier tries all.
+/// The requests whose unread responses the short sweep tries. The sweep of all limits tries all.
 const SAMPLES: [&str; 7] = [
     "Metadata ",
     "Fetch ",
@@ -51,6 +51,7 @@ const SAMPLES: [&str; 7] = [
 
 /// Sends every attack, but with short lists. The longer ones just exceed the thousand items that a network thread handles itself.
 #[test]
+#[ignore = "soak tier: measures the processor time of an optimized broker"]
 fn every_attack_takes_linear_steps_and_releases_its_memory() {
     let mut samples = SAMPLES.to_vec();
     sweep(|sweep, attacks| {

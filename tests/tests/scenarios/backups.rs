@@ -6,19 +6,21 @@ use sapwood_tests::sim::{assert_repeatable, judge};
 
 #[test]
 fn consistent_backups_restore_a_possible_state() {
-    let counts = judge("consistent_backups", &(0..2 * Backups.cases()), Partial(Backups));
-    let kinds = ["consistent", "inconsistent", "restore on one node", "restore on three nodes"];
-    assert!(counts.is_none_or(|all| kinds.iter().all(|kind| all.contains_key(kind))));
+    // An unoptimized run takes half a minute, so only the soak tier covers all cases.
+    let Some(counts) = judge("consistent_backups", &(0..3), Partial(Backups)) else { return };
+    assert!(counts.contains_key("consistent"));
+    assert!(counts.keys().any(|kind| kind.starts_with("restore on")));
 }
 
 #[test]
 fn a_seed_with_a_restore_gives_the_same_run_each_time() {
-    (0..2).for_each(|seed| assert_repeatable(seed, Partial(Backups)));
+    assert_repeatable(0, Partial(Backups));
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn a_thousand_seeds_pass_with_a_second_cluster() {
+    assert_repeatable(1, Partial(Backups));
     let counts = judge("consistent_backups", &(0..1_000), Partial(Backups));
     // Seven faults of the store, nine other faults, three kinds of backups, two kinds of restores, and the surviving producer.
     assert!(counts.is_none_or(|all| all.len() == 22 && all.values().all(|count| *count >= 50)));

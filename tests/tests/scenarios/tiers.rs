@@ -6,7 +6,7 @@ use sapwood_tests::sim::{assert_repeatable, judge};
 
 #[test]
 fn tiered_logs_lose_no_record() {
-    let counts = judge("tiered_logs", &(0..Tiers.cases()), Partial(Tiers));
+    let counts = judge("tiered_logs", &(0..12), Partial(Tiers));
     let requests = ["PUT requests", "GET requests", "LIST requests", "DELETE requests"];
     assert!(counts.is_none_or(|all| requests.iter().all(|kind| all.contains_key(kind))));
 }

@@ -2,27 +2,41 @@
 
 mod planted;
 
+use std::ops::Range;
+
 use sapwood_tests::sim::{Scale, assert_repeatable, judge};
 
 /// The broker's allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The seeds that run by default. `SAPWOOD_SEEDS=from..to` selects others.
-const SEEDS: std::ops::Range<u64> = 0..20;
+/// The seeds of the extended tier. `SAPWOOD_SEEDS=from..to` selects others.
+const SEEDS: Range<u64> = 0..20;
 /// The seeds for clusters.
-const CLUSTER_SEEDS: std::ops::Range<u64> = 0..12;
+const CLUSTER_SEEDS: Range<u64> = 0..12;
 /// The seeds for the replicas of one partition.
-const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
+const REPLICA_SEEDS: Range<u64> = 0..1_000;
+
+/// Returns whether tests try all their cases, as in `tests/run extended`, or only a few.
+fn tries_all_cases() -> bool {
+    std::env::var_os("SAPWOOD_ALL_CASES").is_some()
+}
+
+/// Returns the seeds of the extended tier, or the few of the default tier.
+fn all_or_few(all: Range<u64>, few: Range<u64>) -> Range<u64> {
+    if tries_all_cases() { all } else { few }
+}
+
 #[test]
 fn one_broker_keeps_its_promises_under_faults() {
-    let fault_counts = judge("promises", &SEEDS, Scale::Alone);
+    let fault_counts = judge("promises", &all_or_few(SEEDS, 0..3), Scale::Alone);
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
 #[test]
 fn clusters_work_correctly_under_faults() {
-    let fault_counts = judge("clusters", &CLUSTER_SEEDS, Scale::Cluster);
+    // Seed 0 takes as long as the next three together.
+    let fault_counts = judge("clusters", &all_or_few(CLUSTER_SEEDS, 1..4), Scale::Cluster);
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
@@ -37,13 +51,15 @@ fn the_first_seeds_inject_every_kind_of_fault() {
 
 #[test]
 fn replicas_keep_every_record_in_any_order_of_messages() {
-    let fault_counts = judge("replicas", &REPLICA_SEEDS, Scale::Replicas);
-    assert!(
-        fault_counts.is_none_or(|all| all.len() == 18 && all.values().all(|count| *count >= 100))
-    );
+    let fault_counts = judge("replicas", &all_or_few(REPLICA_SEEDS, 0..100), Scale::Replicas);
+    let Some(fault_counts) = fault_counts else { return };
+    assert!(!fault_counts.is_empty());
+    if tries_all_cases() {
+        assert!(fault_counts.len() == 18 && fault_counts.values().all(|count| *count >= 100));
+    }
 }
 
-/// The end of the soak tier's range of seeds. The default tests run only the start of that range.
+/// The end of the soak tier's range of seeds. The other tiers run only the start of that range.
 const ALL_SEEDS: u64 = 10_000;
 
 #[test]
@@ -56,7 +72,7 @@ fn ten_thousand_seeds_pass() {
 
 #[test]
 fn a_seed_gives_the_same_run_each_time() {
-    assert_all_repeatable(1_000..1_006);
+    assert_all_repeatable(all_or_few(1_000..1_006, 1_000..1_001));
 }
 
 #[test]
@@ -65,7 +81,7 @@ fn more_seeds_give_the_same_run_each_time() {
     assert_all_repeatable(1_006..1_030);
 }
 
-fn assert_all_repeatable(seeds: std::ops::Range<u64>) {
+fn assert_all_repeatable(seeds: Range<u64>) {
     let scales = [Scale::Alone, Scale::Cluster, Scale::Replicas];
     for (seed, scale) in seeds.zip(scales.into_iter().cycle()) {
         assert_repeatable(seed, scale);

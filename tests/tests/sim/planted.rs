@@ -7,15 +7,6 @@ use std::process::Command;
 use sapwood_tests::process::{target_dir, workspace};
 use sapwood_tests::sim::{By, SWITCH, planted_faults};
 
-#[test]
-fn every_planted_fault_still_fits_the_source() {
-    for planted in planted_faults() {
-        let source = fs::read_to_string(workspace().join(planted.file)).expect("the file exists");
-        let places = source.matches(&planted.text()).count();
-        assert_eq!(places, 1, "{}: {:?} in {}", planted.fault, planted.text(), planted.file);
-    }
-}
-
 /// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_PLANTED=n` selects one.
 #[test]
 #[ignore = "soak tier"]
@@ -103,6 +94,7 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
             .args(["test", "--profile", "sim", "--locked", package, "--test", target, test])
             .current_dir(tree)
             .env("CARGO_TARGET_DIR", home.join("build"))
+            .env("SAPWOOD_ALL_CASES", "1")
             .envs([("SAPWOOD_SEEDS", seeds), ("SAPWOOD_REPORTS", "1"), (SWITCH, switch)])
             .output()
             .expect("cargo can be run");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{binary, ran, remove_inherited_settings, target_dir, workspace};
+use sapwood_tests::process::{binary, build, ran, remove_inherited_settings, workspace};
 
 /// The first run of a suite may build librdkafka or inferno.
 const LIMIT: Duration = Duration::from_secs(1800);
@@ -74,11 +74,7 @@ fn run_briefly(suite: &str) {
     assert!(rows.count() > 2, "the table has no figures\n{output}");
 }
 
-/// Builds the null broker. As for [`binary`], these flags reuse the build of the tests.
 fn null_broker() -> PathBuf {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(workspace()).args(["build", "--quiet", "--profile=test"]);
-    cargo.args(["--workspace", "--example", "null-broker", "--test", "sim"]);
-    ran("cargo build of the null broker", &mut cargo, LIMIT).expect("the null broker");
-    target_dir().join("debug/examples/null-broker")
+    let dir = build("--example", "null-broker").expect("the null broker");
+    dir.join("examples/null-broker")
 }

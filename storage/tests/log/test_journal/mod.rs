@@ -19,7 +19,7 @@ use storage::journal::{DIR_NAME, Journal, JournalTask, Limits, LogId};
 use storage::log::{Log, LogConfig, Opening};
 use uuid::Uuid;
 
-use crate::support::{by, mem_disk, opening, read_all};
+use crate::support::{by, mem_disk, opening, read_all, tries_all_cases};
 use crate::test_compact::compact;
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -225,7 +225,8 @@ impl Machine {
 
 /// Returns the seeds in `SAPWOOD_SEEDS`, such as `7` or `0..100`.
 fn seeds() -> std::ops::Range<u64> {
-    let text = std::env::var("SAPWOOD_SEEDS").unwrap_or_else(|_| "0..3".into());
+    let usual = if tries_all_cases() { "0..3" } else { "0..1" };
+    let text = std::env::var("SAPWOOD_SEEDS").unwrap_or_else(|_| usual.into());
     let number = |text: &str| text.parse::<u64>().expect("a seed");
     text.split_once("..")
         .map_or_else(|| number(&text)..number(&text) + 1, |(from, to)| number(from)..number(to))
@@ -233,8 +234,10 @@ fn seeds() -> std::ops::Range<u64> {
 
 #[test]
 fn a_journal_loses_and_resurrects_nothing_if_the_power_fails_at_any_step() {
+    // An odd step keeps both kinds of failure below.
+    let step = if tries_all_cases() { 1 } else { 7 };
     for seed in seeds() {
-        for cut in 1.. {
+        for cut in (1..).step_by(step) {
             let (mut machine, case) = (Machine::new(seed), format!("seed {seed}: cut {cut}"));
             machine.disk.cut_power_after(cut);
             if machine.start().and_then(|mut process| machine.run(&mut process, 80)).is_ok() {

@@ -1,5 +1,5 @@
 //! A tiered topic meets the broker's other features, one at a time. The cases that need neither a full disk nor much time are in
-//! `tests/tests/broker/tiers`.
+//! `tests/tests/extended/tiers`.
 
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use std::os::unix::process::CommandExt;
 use std::time::Duration;
 
-use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
+use sapwood_tests::fixtures::cluster::{await_all_brokers, run_cli, succeeds_in_time};
 use sapwood_tests::fixtures::doctor::{doctor, rows};
 use sapwood_tests::fixtures::replicas::{create, nodes, until, write};
 use sapwood_tests::process::{
@@ -259,6 +259,7 @@ async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replica
 #[test]
 fn a_watch_outlives_its_bootstrap_broker() {
     let mut cluster = Cluster::start(3).expect("three brokers");
+    await_all_brokers(&cluster);
     let (dir, first) = (tempfile::tempdir().expect("a directory"), cluster.brokers[0].address());
     let mut command = sapwood_command().expect("the binary");
     command.args(["cluster", "health", "--watch", "-b", &first.to_string()]);

@@ -1,8 +1,6 @@
 //! Clusters of broker processes, with our own client.
 
 mod console;
-mod deletions;
-mod fetchers;
 mod group_features;
 mod guard_rails;
 mod links;
@@ -14,7 +12,7 @@ mod zookeeper;
 use protocol::StrBytes;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::{BrokerId, FetchRequest, ProduceResponse, TopicName};
-use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
+use sapwood_tests::fixtures::cluster::{await_all_brokers, run_cli, succeeds_in_time};
 use sapwood_tests::process::{Cluster, CmdOutput, Properties, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use std::fs;
@@ -43,6 +41,7 @@ fn a_health_check_tells_whether_a_broker_can_be_stopped() {
 #[test]
 fn an_isolated_broker_reports_that_it_is_isolated() {
     let cluster = Cluster::start(3).expect("three brokers");
+    await_all_brokers(&cluster);
     let others = [cluster.brokers[1].pid(), cluster.brokers[2].pid()];
     others.iter().copied().for_each(signal::freeze);
     let alone = cluster.brokers[0].address().to_string();

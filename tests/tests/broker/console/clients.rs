@@ -1,8 +1,8 @@
 //! The list of clients.
 
+use sapwood_tests::fixtures::log_viewer::start;
 use sapwood_tests::process::run_sapwood;
 
-use super::records::start;
 use super::visitor::between;
 
 #[tokio::test]

@@ -1,22 +1,15 @@
 //! The console, over plain HTTP.
 
-mod changes;
 mod clients;
-mod exposure;
-mod memory;
 mod overview;
-mod queues;
 mod records;
-mod rights;
-mod schemas;
-mod secured;
 mod viewer;
-mod visitor;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use client::producer::Record;
+use sapwood_tests::fixtures::{log_viewer, visitor};
 use sapwood_tests::process::{Sapwood, free_port, http, wait};
 
 /// Health checks used to wait in the backlog until the silent connections timed out. The test shows that the health check did not wait: a
@@ -41,7 +34,7 @@ fn silent_connections_do_not_delay_health_checks() {
 /// The port closed the oldest connection of the address with the most, even if that was the only one in use.
 #[tokio::test]
 async fn silent_connections_do_not_end_a_live_view() {
-    let (_broker, client, topic, visitor) = records::start(1).await;
+    let (_broker, client, topic, visitor) = log_viewer::start(1).await;
     let open =
         || Some(visitor.open("/topics/t/tail?shown=0:0")).filter(|(_, it)| it.contains("200"));
     let (view, _) = wait::until("a live view", visitor::LIMIT, open).expect("a live view");

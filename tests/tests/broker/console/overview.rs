@@ -1,8 +1,8 @@
 //! The totals of the overview.
 
-use client::producer::Record;
+use sapwood_tests::fixtures::log_viewer::start;
 
-use super::records::start;
+use client::producer::Record;
 
 #[tokio::test]
 async fn the_overview_leaves_out_internal_topics_as_the_list_of_topics_does() {

@@ -3,29 +3,10 @@
 use client::admin::NewTopic;
 use client::producer::{ProducerOptions, Record};
 use protocol::batch::Compression;
-use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
-use sapwood_tests::process::Sapwood;
-use sapwood_tests::test_client::TestClient;
+use protocol::ids::{PartitionIndex, TimestampMs};
+use sapwood_tests::fixtures::log_viewer::{numbers, start};
 
 use super::visitor::{Visitor, assert_fails, between, escape, text};
-
-pub(super) async fn start(partitions: i32) -> (Sapwood, TestClient, TopicName, Visitor) {
-    let visitor = Visitor::of_free_port();
-    let broker = Sapwood::start_with(|properties| {
-        properties.set("http.listener", &visitor.address.to_string());
-        properties.set("log.retention.ms", "-1");
-    });
-    let broker = broker.expect("a broker");
-    let client = TestClient::to(broker.address());
-    let topic = client.create(NewTopic::new("t").partitions(partitions)).await.expect("a topic");
-    (broker, client, topic, visitor)
-}
-
-/// Returns the numbers of the rows whose text begins with `n=NUMBER;`.
-pub(super) fn numbers(html: &str) -> Vec<i32> {
-    let unmarked = html.replace("<mark>", "").replace("</mark>", "");
-    between(&unmarked, ">n=", ";").iter().map(|n| n.parse().expect("a number")).collect()
-}
 
 /// Follows a search through all its pages. Returns the numbers in the values, and the number of pages that were cut short.
 pub(super) fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {

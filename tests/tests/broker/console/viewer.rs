@@ -2,31 +2,18 @@
 
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
+use sapwood_tests::fixtures::log_viewer::{start, streamed};
 use sapwood_tests::process::{run_sapwood, wait};
 use serde_json::Value;
 
-use super::records::{numbers, search, start};
-use super::visitor::{LIMIT, Visitor, between, escape, text};
+use super::records::search;
+use super::visitor::{LIMIT, between, escape, text};
 
 /// Returns a log event of this second since 1970. Every tenth one is an error.
 fn event(topic: &TopicName, n: i32, second: i64) -> Record {
     let level = if n % 10 == 0 { "ERROR" } else { "info" };
     let json = format!(r#"{{"log":{{"level":"{level}"}},"message":"n={n}; <b>done</b>"}}"#);
     Record::new(topic.clone(), json).timestamp(TimestampMs(second * 1000))
-}
-
-/// Streams a search to its end. Returns its last line, and the numbers in its last rows.
-pub(super) fn streamed(visitor: &Visitor, query: &str) -> (Value, Vec<i32>) {
-    let complete = || {
-        let body = visitor.get(&format!("/topics/t/search?columns=message&{query}")).body;
-        let lines: Vec<Value> = body.lines().flat_map(serde_json::from_str).collect();
-        let rows = lines.iter().rev().find_map(|line| line["rows"].as_str()).unwrap_or_default();
-        let last = lines.last().filter(|last| last["notes"] == serde_json::json!([]))?;
-        Some((last.clone(), numbers(rows)))
-    };
-    let (last, numbers) = wait::until("a complete search", LIMIT, complete).expect(query);
-    assert_eq!(last["done"], true);
-    (last, numbers)
 }
 
 #[tokio::test]

@@ -1,108 +1,16 @@
 //! The tasks of a log pipeline's operator, done through the command line.
 
 mod clients;
-mod erasure;
 mod lag;
 mod limits;
-mod top;
 mod trim;
 mod undelete;
 mod verdict;
 
-use std::time::Duration;
-
 use client::producer::Record;
-use protocol::ids::{TimestampMs, TopicName};
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait};
-use sapwood_tests::test_client::TestClient;
-use serde_json::Value;
-
-const LIMIT: Duration = Duration::from_secs(60);
-
-/// A broker whose topics have one partition, and that keeps deleted topics however full the disk of this machine is.
-struct Pipeline(Sapwood);
-
-impl Pipeline {
-    fn start() -> Self {
-        Self::start_with(|_| {})
-    }
-
-    fn start_with(change: impl FnOnce(&mut Properties)) -> Self {
-        Self(
-            Sapwood::start_with(|properties| {
-                change(
-                    properties.set("log.dir.usage.max.percent", "100").set("num.partitions", "1"),
-                )
-            })
-            .expect("a broker"),
-        )
-    }
-
-    fn client(&self) -> TestClient {
-        TestClient::to(self.0.address())
-    }
-
-    fn run(&self, words: &str) -> String {
-        run_sapwood(&self.0.address().to_string(), words).expect(words)
-    }
-
-    /// Runs a command that must fail, and returns its error.
-    fn fail(&self, words: &str) -> String {
-        run_sapwood(&self.0.address().to_string(), words).expect_err(words).to_string()
-    }
-
-    fn rows(&self, words: &str) -> Vec<Value> {
-        serde_json::from_str(&self.run(&format!("{words} -o json"))).expect("a list")
-    }
-
-    /// Repeats a command until one of its rows is as wanted, and returns that row.
-    fn await_row(&self, words: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
-        let row =
-            wait::until_slowly(words, LIMIT, || self.rows(words).into_iter().find(&is_wanted));
-        row.unwrap_or_else(|late| panic!("{late}: {:?}", self.rows(words)))
-    }
-
-    /// Waits until retention has deleted all records of a topic.
-    fn await_empty(&self, topic: &str) {
-        let is_empty = || self.run(&format!("topic consume {topic} -e")).is_empty().then_some(());
-        wait::until_slowly("retention", LIMIT, is_empty).expect(topic);
-    }
-
-    /// Runs `topic produce` with these arguments and this input.
-    fn produce(&self, arguments: &str, input: &[u8]) -> CmdOutput {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        std::fs::write(file.path(), input).expect("it is written");
-        let line = format!(
-            "topic produce {arguments} --file {} -b {}",
-            file.path().display(),
-            self.0.address()
-        );
-        CmdOutput::by_sapwood(&Vec::from_iter(line.split(' '))).expect("sapwood runs")
-    }
-
-    async fn write(&self, topic: &str, count: usize, bytes: usize) {
-        let record = Record::new(name(topic), vec![b'x'; bytes]);
-        self.client().write(std::iter::repeat_n(record, count)).await.expect("records are written");
-    }
-
-    /// Returns the names of the directories in the log dir that begin with `prefix`.
-    fn folders(&self, prefix: &str) -> Vec<String> {
-        let entries =
-            std::fs::read_dir(self.0.properties().log_dir()).expect("the log dir").flatten();
-        entries
-            .map(|entry| entry.file_name().to_string_lossy().into_owned())
-            .filter(|name| name.starts_with(prefix))
-            .collect()
-    }
-}
-
-fn name(topic: &str) -> TopicName {
-    TopicName::new(topic).expect("a valid name")
-}
-
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "{part:?} is not in {text}");
-}
+use protocol::ids::TimestampMs;
+use sapwood_tests::fixtures::pipeline::{LIMIT, Pipeline, assert_has, name};
+use sapwood_tests::process::wait;
 
 #[tokio::test]
 async fn settings_take_units_and_many_topics_change_at_once() {

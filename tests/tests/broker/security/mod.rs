@@ -2,23 +2,14 @@
 
 mod acls;
 mod audit;
-mod cluster_file;
-mod controllers;
 mod doctor;
-mod extensions;
-mod limits;
 mod links;
 mod logins;
 mod logstash;
-mod names;
-mod partial;
 mod quotas;
-mod renewal;
 mod rights;
 mod secure;
-mod truststores;
 mod users;
-mod work;
 mod zookeeper;
 
 use std::time::Duration;

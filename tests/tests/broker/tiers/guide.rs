@@ -8,7 +8,9 @@ use sapwood_tests::examples::{Example, Handling, page};
 use sapwood_tests::fixtures::backup::copy;
 use sapwood_tests::fixtures::laptop::{Dev, Laptop};
 use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, await_backup, list_offset};
-use sapwood_tests::process::{Child, NewCluster, Properties, run_sapwood, wait};
+use sapwood_tests::process::{
+    Child, NewCluster, Properties, run_sapwood, wait, wait_until_serving,
+};
 
 use super::LIMIT;
 
@@ -79,6 +81,10 @@ impl Machines {
     fn start(&mut self, guide: &mut Guide) {
         let command = guide.step("start").text.trim();
         self.brokers = self.machines.iter().map(|machine| machine.spawn(command)).collect();
+        // A majority alone would look healthy before the last broker has joined.
+        for node in &self.new.nodes {
+            wait_until_serving(node.address(), LIMIT).expect("the node starts");
+        }
         let is_healthy = || run_sapwood(&self.address(), "cluster health").ok();
         wait::until_slowly("a healthy cluster", LIMIT, is_healthy).expect("the nodes start");
         assert_has_all_records(&self.run(guide, "verify"));

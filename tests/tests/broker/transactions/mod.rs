@@ -1,8 +1,6 @@
 //! Exactly-once semantics of our producer, with both transaction versions.
 
-mod bank;
 mod fenced;
-mod lost;
 mod refused;
 
 use std::sync::Arc;

@@ -198,6 +198,7 @@ fn an_expired_backlog_is_counted_and_not_delivered() {
 }
 
 #[test]
+#[ignore = "soak tier: needs an optimized broker for 150 members"]
 fn fifty_members_accept_each_key_in_order_while_they_release_records_and_are_killed() {
     const KEYS: usize = 1000;
     const WORK_MS: u32 = 100;

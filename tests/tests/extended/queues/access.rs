@@ -286,7 +286,11 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
     let link = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
     let client = TestClient::to(here.address());
     client.admin().create_link(link).await.expect("a link");
-    let value = async |key| crate::moving_groups::setting(&client, GROUP, key).await;
+    let group = client::admin::Resource::Group(GROUP.into());
+    let value = async |key: &str| {
+        let entries = client.admin().describe_configs_with_synonyms(&group).await;
+        entries.expect("settings").into_iter().find(|entry| entry.name == key)?.value
+    };
     let is_copied = async || value("share.delivery.count.limit").await.as_deref() == Some("9");
     wait::until_async("the other setting", LIMIT, is_copied).await.expect("it is copied");
     assert_ne!(value("errors.deadletterqueue.topic.name").await.as_deref(), Some(LETTERS));

@@ -5,14 +5,13 @@ use std::io::{BufRead, BufReader};
 use client::admin::NewTopic;
 use client::producer::Record;
 use protocol::ids::TopicName;
+use sapwood_tests::fixtures::log_viewer::{self, numbers, streamed};
 use sapwood_tests::process::{Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use schemas::{Registry, frame};
 use serde_json::{Value, json};
 
-use super::records::numbers;
 use super::rights::Secured;
-use super::viewer::streamed;
 use super::visitor::{LIMIT, Visitor, between, text};
 
 const PROTOBUF: &str =
@@ -162,7 +161,7 @@ async fn a_subjects_page_shows_its_versions_references_and_any_difference() {
 
 #[tokio::test]
 async fn without_a_registry_the_page_says_how_to_enable_it() {
-    let (_broker, _client, _, visitor) = super::records::start(1).await;
+    let (_broker, _client, _, visitor) = log_viewer::start(1).await;
     visitor.sees("/schemas", "schema.registry.enable=true");
     assert!(!visitor.complete("/topics/t").contains("<h2>Schemas"));
 }

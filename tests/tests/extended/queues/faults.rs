@@ -154,6 +154,7 @@ async fn fill(cluster: &Cluster, layout: &str, count: usize) -> (TestClient, Sha
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "soak tier: needs an optimized broker for 100,000 deliveries"]
 async fn a_damaged_leader_delivers_only_intact_records() {
     let cluster = Cluster::start_with(3, |_, it| _ = it.set("log.segment.bytes", "1048576"))
         .expect("a cluster");

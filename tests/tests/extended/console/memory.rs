@@ -3,11 +3,11 @@
 use client::admin::NewTopic;
 use client::producer::{ProducerOptions, Record};
 use protocol::batch::Compression;
+use sapwood_tests::fixtures::log_viewer::start;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 
-use super::records::start;
 use super::visitor::{LIMIT, Visitor};
 
 /// Waits until the console's holdings, which include the request for them, are above or below a megabyte.

@@ -5,16 +5,19 @@ use protocol::ids::PartitionIndex;
 
 use super::*;
 
-impl Worker {
-    /// Returns a fetch as librdkafka sends it: of the first partitions, in the mode that allows whole batches.
-    fn plain_request(&mut self, partitions: i32, records: i32, wait_ms: i32) -> ShareFetchRequest {
-        let mut request =
-            ShareFetchRequest { share_acquire_mode: 0, ..self.request(records, wait_ms) };
-        let partition =
-            |partition_index| AcknowledgePartition { partition_index, ..Default::default() };
-        request.topics[0].partitions = (0..partitions).map(partition).collect();
-        request
-    }
+/// Returns a fetch as librdkafka sends it: of the first partitions, in the mode that allows whole batches.
+fn plain_request(
+    worker: &mut Worker,
+    partitions: i32,
+    records: i32,
+    wait_ms: i32,
+) -> ShareFetchRequest {
+    let mut request =
+        ShareFetchRequest { share_acquire_mode: 0, ..worker.request(records, wait_ms) };
+    let partition =
+        |partition_index| AcknowledgePartition { partition_index, ..Default::default() };
+    request.topics[0].partitions = (0..partitions).map(partition).collect();
+    request
 }
 
 fn size(response: &ShareFetchResponse) -> usize {
@@ -28,7 +31,7 @@ async fn a_member_gets_no_more_than_it_asks_for_and_not_the_rest_of_a_large_batc
     let mut ada = queue.join("ada");
     for (version, offsets) in [(1, 0..1), (2, 1..2), (1, 2..9), (2, 9..509)] {
         let records = offsets.clone().count();
-        let request = ada.plain_request(1, records as i32, 60_000);
+        let request = plain_request(&mut ada, 1, records as i32, 60_000);
         let response = ada.client.call(version, &request);
         assert_eq!(acquired(&response), counted(offsets, 1));
         assert!(size(&response) < 200 * records, "{}", size(&response));
@@ -55,7 +58,7 @@ async fn every_member_has_all_partitions_and_its_first_response_lists_them() {
         let assigned = member.heartbeat(0).assignment.expect("an assignment");
         assert_eq!(assigned.topic_partitions[0].partitions, [0, 1, 2, 3]);
         let listed = [3, 3, 4].map(|partitions| {
-            let request = member.plain_request(partitions, 1, 0);
+            let request = plain_request(member, partitions, 1, 0);
             results(&member.client.call(2, &request)).count()
         });
         assert_eq!(listed, [3, 0, 1]);
@@ -74,7 +77,7 @@ async fn waiting_members_split_a_short_backlog() {
         queue.client().write(std::iter::repeat_n(first, 18)).await.expect("records");
         let fetches = ["ada", "bob", "cy", "di"].map(|member| {
             let mut member = queue.join(member);
-            let request = member.plain_request(partitions, 500, 60_000);
+            let request = plain_request(&mut member, partitions, 500, 60_000);
             tokio::task::spawn_blocking(move || {
                 (acquired(&member.client.call(2, &request)).len(), member)
             })

@@ -1,6 +1,7 @@
 //! `sapwood queue create` and `sapwood queue replay`.
 
 use std::io::{BufRead, BufReader};
+use std::ops::{Deref, DerefMut};
 use std::process::{Child, Stdio};
 
 use client::admin::Isolation;
@@ -13,7 +14,28 @@ use super::*;
 
 const WITHOUT_CONTENT: &str = "--group-config errors.deadletterqueue.copy.record.enable=false";
 
-impl Queue {
+/// A queue that the test operates through the command line.
+struct OperatedQueue(Queue);
+
+impl Deref for OperatedQueue {
+    type Target = Queue;
+
+    fn deref(&self) -> &Queue {
+        &self.0
+    }
+}
+
+impl DerefMut for OperatedQueue {
+    fn deref_mut(&mut self) -> &mut Queue {
+        &mut self.0
+    }
+}
+
+impl OperatedQueue {
+    async fn start_with(settings: &[(&str, &str)], change: impl FnOnce(&mut Properties)) -> Self {
+        Self(Queue::start_with(settings, change).await)
+    }
+
     /// Starts a broker on which the command has completed the queue.
     async fn created(options: &str, change: impl FnOnce(&mut Properties)) -> Self {
         let queue = Self::start_with(&[], change).await;
@@ -118,7 +140,7 @@ fn noise(seed: i64, len: usize) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_new_queue_has_safe_defaults_and_shows_its_lag_before_the_first_worker() {
-    let queue = Queue::start_with(&[], |it| {
+    let queue = OperatedQueue::start_with(&[], |it| {
         it.set("errors.deadletterqueue.topic.name.prefix", "dead-").set("num.partitions", "3");
     })
     .await;
@@ -144,7 +166,8 @@ async fn a_new_queue_has_safe_defaults_and_shows_its_lag_before_the_first_worker
 
 #[tokio::test]
 async fn a_repeated_creation_keeps_the_position_and_the_settings() {
-    let queue = Queue::start(&[("share.redelivery.backoff.ms", "600000")]).await;
+    let queue =
+        OperatedQueue::start_with(&[("share.redelivery.backoff.ms", "600000")], |_| {}).await;
     queue.write(3);
     let first = queue.try_run("queue create jobs -g workers");
     assert!(first.err.contains("keeps share.redelivery.backoff.ms=600000"), "{first:?}");
@@ -160,7 +183,7 @@ async fn a_repeated_creation_keeps_the_position_and_the_settings() {
 
 #[tokio::test]
 async fn a_queue_that_is_refused_leaves_nothing_behind() {
-    let queue = Queue::start(&[]).await;
+    let queue = OperatedQueue::start_with(&[], |_| {}).await;
     queue.run("group seek readers --topics jobs --to start --execute");
     queue.run("topic create table -c cleanup.policy=compact");
     queue.run("topic create dlq.closed");
@@ -180,7 +203,7 @@ async fn a_queue_that_is_refused_leaves_nothing_behind() {
 
 #[tokio::test]
 async fn rejected_jobs_come_back_once_with_their_content() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let job = |value| Record::new(name(TOPIC), value).key("k").header("__dlq.errors.topic", "own");
     let old = TimestampMs(wait::wall_ms() - 3_600_000);
     queue.write_batch([job("a").timestamp(old), job("b"), job("c")]);
@@ -200,7 +223,7 @@ async fn rejected_jobs_come_back_once_with_their_content() {
 
 #[tokio::test]
 async fn a_job_returns_to_the_partition_of_its_key() {
-    let queue = Queue::start(&[]).await;
+    let queue = OperatedQueue::start_with(&[], |_| {}).await;
     queue.client().admin().create_partitions(&name(TOPIC), 12).await.expect("more partitions");
     queue.run("queue create jobs -g workers");
     // Of 12 partitions, murmur2 maps the key to 4, and crc32 to 3.
@@ -227,7 +250,7 @@ async fn a_job_returns_to_the_partition_of_its_key() {
 
 #[tokio::test]
 async fn a_forged_letter_does_not_steer_a_replay_and_can_be_skipped() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create payments");
     queue.run("topic config set jobs max.message.bytes=10000");
     let oversized = signed(Record::new(name(LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
@@ -258,7 +281,7 @@ async fn a_forged_letter_does_not_steer_a_replay_and_can_be_skipped() {
 
 #[tokio::test]
 async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
-    let queue = Queue::created(WITHOUT_CONTENT, |_| {}).await;
+    let queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write_batch(["a", "b", "c"].map(|value| Record::new(name(TOPIC), value)));
     queue.reject(0..3, 3).await;
     queue.run("topic trim jobs --offset 1 -y");
@@ -271,7 +294,7 @@ async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
 /// Regression: the position passed such letters, so that a later replay could not bring them back.
 #[tokio::test]
 async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create mail");
     let subscribe = "group seek workers --topics mail --to start --execute";
     queue.run(subscribe);
@@ -300,7 +323,7 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
 /// Regression: a job behind an open transaction counted as gone, and a letter behind one was not counted at all.
 #[tokio::test]
 async fn an_open_transaction_ends_a_replay_without_a_loss() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let options = ProducerOptions { transactional_id: Some("open".into()), ..Default::default() };
     let producer = queue.client().producer(options).expect("a producer");
     producer.init_transactions().await.expect("it has an id");
@@ -320,7 +343,7 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
 
 #[tokio::test]
 async fn a_replay_counts_the_letters_that_were_deleted_before_it() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.post((0..4).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
     queue.replay("-n 1");
     queue.run("topic trim dlq.jobs --offset 3 -y");
@@ -330,7 +353,7 @@ async fn a_replay_counts_the_letters_that_were_deleted_before_it() {
 
 #[tokio::test]
 async fn a_replay_says_that_a_share_group_has_the_name_of_its_position() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     for group in ["workers.replay", "workers.replay.kept"] {
         queue.run(&format!("queue create jobs -g {group}"));
         queue.refuses("queue replay workers", 1, &format!("\"{group}\", but a share group has"));
@@ -343,7 +366,7 @@ async fn a_replay_says_that_a_share_group_has_the_name_of_its_position() {
 #[tokio::test]
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_replay_advances_under_a_low_quota() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let padded = |number| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 1_000));
     queue.post((0..300).map(padded)).await;
     queue.run("quota set --topic jobs --produce 5KiB");
@@ -356,7 +379,7 @@ async fn a_replay_advances_under_a_low_quota() {
 #[tokio::test]
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 300_000))]).await;
     queue.run("quota set --topic jobs --produce 5KiB");
     let output = queue.command("queue replay workers --timeout 1h").output().expect("it runs");
@@ -365,8 +388,8 @@ async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
 }
 
 /// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not take the next record there.
-async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut Queue)) {
-    let mut queue = Queue::created(WITHOUT_CONTENT, |_| {}).await;
+async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut OperatedQueue)) {
+    let mut queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write(1);
     queue.reject(0..1, 1).await;
     assert_eq!(queue.replay("--dry-run").0, [1, 0, 0, 0]);
@@ -400,7 +423,7 @@ async fn a_replay_does_not_mistake_the_successor_of_a_lost_record_for_its_job() 
 
 #[tokio::test]
 async fn a_job_that_fits_only_when_compressed_fits_again() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let options = ProducerOptions {
         compression: Compression::Gzip,
         request_bytes: 8 << 20,
@@ -416,7 +439,7 @@ async fn a_job_that_fits_only_when_compressed_fits_again() {
 
 #[tokio::test]
 async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let mut slow = queue.begin_slow_replay().await;
     slow.kill().expect("it runs");
     slow.wait().expect("it ends");
@@ -427,7 +450,7 @@ async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
 
 #[tokio::test]
 async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
     let transaction = || queue.try_run("txn describe workers.replay -o json").out;
     // A quota stalls each replay after it has written the job. The timeout tells their transactions apart.
@@ -463,7 +486,7 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
 
 #[tokio::test]
 async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.post((0..3).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
     let (_, closed) = std::io::pipe().expect("a pipe");
     for (options, out) in [("", Stdio::null()), (" -q", Stdio::null()), ("", closed.into())] {
@@ -480,7 +503,7 @@ async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
 
 #[tokio::test]
 async fn a_replay_names_a_letter_before_it_skips_it() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic config set jobs max.message.bytes=1000");
     let oversized = letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 5_000));
     for (offset, failing) in [letter(GROUP, "gone", 0, 0), oversized].into_iter().enumerate() {
@@ -497,7 +520,7 @@ async fn a_replay_names_a_letter_before_it_skips_it() {
 /// Regression: the replay committed its position in the new topic, so the next one passed the first letters there.
 #[tokio::test]
 async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let slow = queue.begin_slow_replay().await;
     signal::freeze(slow.id());
     queue.recreate_letters(3_000).await;
@@ -510,7 +533,7 @@ async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
 
 #[tokio::test]
 async fn a_replay_refuses_the_position_of_another_topic() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     queue.post([letter(GROUP, TOPIC, 0, 0)]).await;
     queue.replay("");
     let admin = queue.client().admin();
@@ -530,14 +553,15 @@ async fn a_replay_refuses_the_position_of_another_topic() {
 
 #[tokio::test]
 async fn a_replay_names_the_setting_that_limits_its_timeout() {
-    let queue = Queue::created("", |it| _ = it.set("transaction.max.timeout.ms", "60000")).await;
+    let queue =
+        OperatedQueue::created("", |it| _ = it.set("transaction.max.timeout.ms", "60000")).await;
     queue.refuses("queue replay workers --timeout 2m", 1, "raise transaction.max.timeout.ms");
     assert_eq!(queue.replay("--timeout 1m").0, [0; 4]);
 }
 
 #[tokio::test]
 async fn a_second_replay_fences_the_first() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let slow = queue.begin_slow_replay().await;
     queue.replay("");
     queue.run("quota unset --client slow");
@@ -549,7 +573,7 @@ async fn a_second_replay_fences_the_first() {
 /// The deletion of the group stands for the expiry of its offsets.
 #[tokio::test]
 async fn the_position_of_an_interrupted_replay_does_not_expire_silently() {
-    let queue = Queue::created("", |_| {}).await;
+    let queue = OperatedQueue::created("", |_| {}).await;
     let mut slow = queue.begin_slow_replay().await;
     slow.kill().expect("it runs");
     slow.wait().expect("it ends");
@@ -566,7 +590,7 @@ async fn the_position_of_an_interrupted_replay_does_not_expire_silently() {
 #[tokio::test]
 #[ignore = "slow: offsets last at least a minute"]
 async fn the_position_outlives_the_retention_of_offsets() {
-    let queue = Queue::created("", |it| {
+    let queue = OperatedQueue::created("", |it| {
         it.set("offsets.retention.minutes", "1").set("offsets.retention.check.interval.ms", "1000");
     })
     .await;

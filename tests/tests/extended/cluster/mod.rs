@@ -1,0 +1,4 @@
+//! Replication in clusters of broker processes.
+
+mod deletions;
+mod fetchers;

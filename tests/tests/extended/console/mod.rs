@@ -1,0 +1,11 @@
+//! The console's forms, permissions and limits, and its pages for queues and schemas.
+
+mod changes;
+mod exposure;
+mod memory;
+mod queues;
+mod rights;
+mod schemas;
+mod secured;
+
+use sapwood_tests::fixtures::visitor;

@@ -1,0 +1,31 @@
+//! The extended tier (`tests/run extended`): real brokers under load, with hostile clients, or with
+//! long timers. Like the default tier, it needs only Rust (docs/internals/testing.md).
+
+mod abandoned_state;
+#[cfg(target_os = "linux")]
+mod accounts;
+mod bench_assessment;
+mod bench_trouble;
+mod cluster;
+mod console;
+mod crash;
+mod dumps;
+mod fetch_sessions;
+mod hostile;
+mod idle;
+mod log_files;
+mod many_topics;
+mod metrics_limits;
+mod pipelines;
+mod planted;
+mod queues;
+mod schemas;
+mod scrubber;
+mod security;
+#[cfg(target_os = "linux")]
+mod stalled_consumers;
+mod stores;
+mod tables;
+mod tiers;
+mod transactions;
+mod unopened;

@@ -1,0 +1,8 @@
+//! The longer tasks of a log pipeline's operator.
+
+mod erasure;
+mod limits;
+mod top;
+mod undelete;
+
+use sapwood_tests::fixtures::pipeline::{LIMIT, Pipeline, assert_has, name};

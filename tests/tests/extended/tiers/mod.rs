@@ -1,0 +1,94 @@
+//! Tiered storage, with a folder as the store (docs/guides/tiered-storage.md).
+
+mod compacted;
+mod deletion;
+mod faults;
+mod features;
+mod log;
+mod reading;
+mod reports;
+mod requests;
+mod restores;
+mod settings;
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use sapwood_tests::fixtures::tiers::{Folder, await_backup};
+use sapwood_tests::metrics::Samples;
+use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
+use storage::remote::Run;
+
+use self::log::Log;
+
+const LIMIT: Duration = Duration::from_secs(60);
+/// The number of records that are old enough to leave the disk. They fill sixteen runs.
+const HISTORY: i64 = 4_096;
+/// The end of the recent records that follow them. These are too few for a run.
+const END: i64 = HISTORY + 64;
+
+/// A single broker with a store.
+struct Tiered {
+    broker: Sapwood,
+    http: SocketAddr,
+    log: Log,
+}
+
+impl Tiered {
+    fn start(folder: &Folder) -> Self {
+        Self::start_with(folder, |_| {})
+    }
+
+    fn start_with(folder: &Folder, change: impl FnOnce(&mut Properties)) -> Self {
+        let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
+        let broker = Sapwood::start_with(|properties| {
+            folder.configure(properties);
+            change(properties.set("http.listener", &http.to_string()));
+        });
+        let broker = broker.expect("a broker");
+        Self { log: Log::at(broker.address()), broker, http }
+    }
+
+    /// Starts a broker whose topic has all its records only in the store.
+    fn with_history(folder: &Folder) -> Self {
+        let tiered = Self::start(folder);
+        tiered.log.create_with_history("-p 1");
+        tiered
+    }
+
+    /// Like [`Self::with_history`], followed by a tail that is only on the disk.
+    fn with_tail(folder: &Folder) -> Self {
+        let tiered = Self::with_history(folder);
+        tiered.log.write(HISTORY..END);
+        tiered
+    }
+
+    /// Returns the value of a metric whose name begins with `sapwood_remote_`.
+    fn metric(&self, name: &str) -> u64 {
+        let samples = Samples::of(self.http).expect("the page");
+        samples.get(&format!("sapwood_remote_{name}")).expect(name) as u64
+    }
+
+    /// Waits until the broker has had several chances to sweep. Each takes at most five listings, with its backup.
+    fn await_sweeps(&self) {
+        let wanted = self.metric("list_requests_total") + 20;
+        let have_passed = || (self.metric("list_requests_total") >= wanted).then_some(());
+        wait::until("four sweeps", LIMIT, have_passed).expect("the broker lists the store");
+    }
+
+    fn await_backup(&self) {
+        await_backup(self.broker.address());
+    }
+
+    fn crash_and_restart(&mut self) {
+        self.broker.kill();
+        self.broker.restart().expect("the broker restarts");
+    }
+}
+
+/// Waits until the store has exactly these runs.
+#[track_caller]
+fn await_runs(folder: &Folder, wanted: &[Run]) {
+    let swept = wait::until("the sweep", LIMIT, || (folder.runs() == wanted).then_some(()));
+    assert!(swept.is_ok(), "the store has {:?}, not {wanted:?}", folder.runs());
+}

@@ -1,0 +1,4 @@
+//! Transactions in clusters that lose brokers.
+
+mod bank;
+mod lost;
