@@ -47,6 +47,8 @@ pub(super) struct SecurityCopier {
 #[derive(Debug)]
 pub(super) struct SourceSecurity {
     pub(super) authorizer: SourceAuthorizer,
+    /// The names of the topics that a switch has fenced.
+    pub(super) fenced: BTreeSet<String>,
     items: Items,
     /// True if `items` has all quotas. Otherwise none may be removed here.
     has_quotas: bool,
@@ -124,7 +126,9 @@ pub(super) async fn read(
         Ok(acls) => (SourceAuthorizer::Copied, acls),
     };
     let (items, incomplete, problems) = Default::default();
-    let mut found = SourceSecurity { authorizer, items, has_quotas: false, incomplete, problems };
+    let fenced = fence::fenced_topics(&acls);
+    let mut found =
+        SourceSecurity { authorizer, fenced, items, has_quotas: false, incomplete, problems };
     if let SourceAuthorizer::Unknown(why) = &found.authorizer {
         found
             .problems

@@ -8,6 +8,7 @@ use engine::controller::{SourceTopic, linked_topics};
 use engine::link::{Check, Obstacle};
 use engine::metadata::Image;
 
+use super::change::fence;
 use super::security::{self, SourceSecurity};
 use super::sources::LinkSource;
 use super::topics;
@@ -62,9 +63,21 @@ impl Survey {
         let found = [unenforced, grants].into_iter().chain(self.of_topics(link, &image));
         found
             .chain(self.of_settings(link, &image))
-            .chain([stopped(link, &image)])
+            .chain([stopped(link, &image), self.stale_fence(link, &image)])
             .flatten()
             .collect()
+    }
+
+    /// Returns the obstacle that a fence is which an interrupted switch has left, if there is one.
+    fn stale_fence(&self, link: &str, image: &Image) -> Option<Obstacle> {
+        let mut fenced = Vec::new();
+        for (topic, linked) in linked_topics(link, image) {
+            if linked.state.is_copy() && self.security.fenced.contains(topic.name.as_str()) {
+                fenced.push(topic.name.to_string());
+            }
+        }
+        let problem = "the fence of an unfinished switch denies writes at the source";
+        Obstacle::of(Check::Switched, problem, fenced, fence::REMOVAL)
     }
 
     fn of_topics(&self, link: &str, image: &Image) -> [Option<Obstacle>; 4] {

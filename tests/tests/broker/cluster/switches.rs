@@ -4,6 +4,7 @@ mod fence;
 mod queues;
 
 use std::net::SocketAddr;
+use std::process::Command;
 use std::time::Duration;
 
 use client::admin::{
@@ -13,7 +14,7 @@ use client::cluster::CoordinatorType;
 use client::offsets::Isolation;
 use client::producer::Record;
 use protocol::ids::{LeaderEpoch, Offset, TopicName};
-use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait};
+use sapwood_tests::process::{Child, Cluster, Sapwood, binary, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -124,6 +125,9 @@ async fn a_switch_waits_for_the_clients_and_moves_records_offsets_and_transactio
         "are open at the source: \"t\", orders-0 from offset 2",
     )
     .await;
+    let address = link.brokers[1].address().to_string();
+    let unfenced = run_sapwood(&address, "link switch old --fence --dry-run");
+    assert!(unfenced.expect_err("it has no ACLs").to_string().contains("without --fence"));
     open.commit_transaction().await.expect("a commit");
     let committed = link.commit(3).await;
     assert_eq!(link.state().await, LinkState::Copying);
@@ -136,6 +140,9 @@ async fn a_switch_waits_for_the_clients_and_moves_records_offsets_and_transactio
     wait::until_async("the last marker", LIMIT, has_all).await.expect("each record is there once");
     assert_eq!(link.try_change(LinkAction::Finish, true).await, []);
 
+    link.commit(4).await;
+    let further = "\"readers\" in orders-0 (3 here, 4 at the source)";
+    link.assert_refuses(LinkAction::Finish, further).await;
     // The log here is now the longer one, which must not hide the record.
     link.source.write([link.record(-1)]).await.expect("a stray record");
     link.assert_refuses(LinkAction::Finish, "since the switch: orders-0 (offsets 4 to 4)").await;
@@ -159,6 +166,32 @@ async fn a_producer_at_the_source_prevents_the_switch_even_if_it_pauses() {
     };
     assert!(failed.iter().any(|check| check.text.contains("orders-0 (producer id ")), "{failed:?}");
     assert_eq!(link.state().await, LinkState::Copying);
+}
+
+/// Regression: the coordinator rejected the handover, which took that for a group that had moved.
+#[tokio::test]
+#[ignore = "slow: waits for a group to form"]
+async fn a_group_with_members_here_prevents_the_switch_until_it_can_take_its_offsets() {
+    let link = Linked::start().await;
+    link.source.write([link.record(0), link.record(1)]).await.expect("records");
+    link.here.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut consume = Command::new(binary().expect("the binary"));
+    consume.args(["topic", "consume", "local", "-g", "readers", "-b"]);
+    consume.arg(link.brokers[1].address().to_string());
+    let member = Child::start("a member", &mut consume, &dir.path().join("log"));
+    let mut member = member.expect("it starts");
+    let has_joined = async || {
+        let group = link.here.admin().describe_any_group("readers").await;
+        group.is_ok_and(|group| group.state == "Stable")
+    };
+    wait::until_async("the member", LIMIT, has_joined).await.expect("in time");
+    let committed = link.commit(2).await;
+    let blocked = "members here: \"readers\" in orders-0 (none here, 2 at the source)";
+    link.assert_refuses(LinkAction::Switch, blocked).await;
+    member.stop(LIMIT).expect("it leaves");
+    link.change(LinkAction::Switch).await;
+    assert_eq!(link.committed_here().await, Some(committed));
 }
 
 /// Regression: no broker listed the group, so the switch succeeded without its last commit.

@@ -19,6 +19,21 @@ const MARKER: &str = "User:sapwood-fence";
 /// The principal that stands for all users.
 const ALL_USERS: &str = "User:*";
 
+/// The advice for a fence that no switch needs.
+pub(in crate::link) const REMOVAL: &str =
+    "Switch again, or delete the ACLs there that deny writes to User:sapwood-fence and to User:*.";
+
+/// Fails if the source has no authorizer, or if a fence would lock out the readers of a topic.
+pub(super) async fn check(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
+    let planned = match topic_acls(&Admin::new(source.cluster.clone())).await {
+        Ok(all) => plan(&all, topics).map(drop),
+        // The switch itself reports a source that does not respond, and `--wait` then tries again.
+        Err(error) if error.is_retriable() => Ok(()),
+        Err(error) => Err(error.to_string()),
+    };
+    planned.map_err(|why| format!("cannot fence the source: {why}; switch without --fence"))
+}
+
 /// Denies WRITE on these topics. Super users are not affected.
 pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
     let failed = |why: String| format!("cannot fence the source: {why}");
@@ -40,12 +55,8 @@ pub(super) async fn remove(
     source: &LinkSource,
     topics: &BTreeSet<TopicName>,
 ) -> Result<(), String> {
-    let failed = |error: Error| {
-        format!(
-            "cannot remove the fence at the source: {error}. Switch again, or delete the ACLs there \
-             that deny writes to {MARKER} and to {ALL_USERS}"
-        )
-    };
+    let failed =
+        |error: Error| format!("cannot remove the fence at the source: {error}. {REMOVAL}");
     let admin = Admin::new(source.cluster.clone());
     let cannot_be_fenced = [ErrorCode::SecurityDisabled, ErrorCode::ClusterAuthorizationFailed];
     let all = match topic_acls(&admin).await {
@@ -103,7 +114,7 @@ fn plan<'a>(all: &[Acl], topics: &'a BTreeSet<TopicName>) -> Result<Vec<&'a Topi
 }
 
 /// Returns the names of the topics that have a marker.
-fn fenced_topics(acls: &[Acl]) -> BTreeSet<String> {
+pub(in crate::link) fn fenced_topics(acls: &[Acl]) -> BTreeSet<String> {
     let markers = acls.iter().filter(|acl| acl.principal == MARKER);
     markers.map(|marker| marker.name.clone()).collect()
 }

@@ -49,7 +49,7 @@ impl Scope {
             for (group, copied) in groups.iter().zip(join_all(copying).await) {
                 let Err(error) = copied else { continue };
                 match error.code() {
-                    // The group has members here, so it has moved already.
+                    // The group has members here. The switch checks afterwards that it lacks nothing.
                     Some(ErrorCode::UnknownMemberId) => {}
                     // The link cannot have copied a group that it may not describe.
                     Some(ErrorCode::GroupAuthorizationFailed) if !listed.contains(*group) => {}

@@ -29,6 +29,10 @@ pub(crate) async fn run(
         LinkAction::Switch => {
             let scope = Scope::new(broker, change)?;
             check_can_switch(&scope.change.link, &broker.image())?;
+            if scope.change.fence {
+                let checked = Box::pin(fence::check(&scope.source, &scope.names())).await;
+                checked.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
+            }
             // In its own task, a failed switch removes its fence even if the operator disconnects.
             let switched = tokio::spawn(switch::run(scope)).await;
             switched

@@ -46,8 +46,10 @@ struct Switch {
 pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
     let mut switch = Switch { scope, has_fence: false };
     let mut obstacles = Box::pin(switch.run()).await.err().unwrap_or_default();
-    let Scope { change, source, .. } = &switch.scope;
-    if !obstacles.is_empty() && switch.has_fence {
+    let Scope { broker, change, source, .. } = &switch.scope;
+    // If another command has switched the link meanwhile, it relies on the same fence.
+    let is_copying = broker.image().links().state(&change.link).is_copy();
+    if !obstacles.is_empty() && switch.has_fence && is_copying {
         let removed = Box::pin(fence::remove(source, &switch.scope.names())).await;
         if let Err(why) = removed {
             obstacles.extend(failure(why));
@@ -109,6 +111,8 @@ impl Switch {
         }
         require_none(Box::pin(self.scope.compare_again()).await.map_err(failure)?)?;
         Box::pin(self.scope.hand_over()).await.map_err(failure)?;
+        let blocked = Box::pin(self.scope.blocked_by_members()).await;
+        require_none(Vec::from_iter(blocked.map_err(|error| failure(error.to_string()))?))?;
         // A client that has started since the last observation may have made the handover stale.
         let confirmed = Box::pin(self.scope.observe()).await.map_err(failure)?;
         require_none(confirmed.obstacles(&at_rest))?;

@@ -1,6 +1,7 @@
 //! Compares the groups and the transactional ids of both clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use client::Error;
 use client::admin::Admin;
@@ -15,6 +16,22 @@ use crate::link::change::scope::Scope;
 /// Committed offsets, by group and partition.
 type Offsets = BTreeMap<(String, TopicPartition), Offset>;
 
+/// The committed offset of a group in one partition, in both clusters.
+struct OffsetPair {
+    group: String,
+    partition: TopicPartition,
+    here: Option<Offset>,
+    source: Offset,
+}
+
+impl fmt::Display for OffsetPair {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { group, partition, here, source } = self;
+        let here = here.map_or("none".to_owned(), |offset| offset.to_string());
+        write!(f, "\"{group}\" in {partition} ({here} here, {source} at the source)")
+    }
+}
+
 impl Scope {
     /// Returns the ways in which the command would make a group lose its offsets.
     pub(super) async fn of_groups(&self) -> Result<Vec<Obstacle>, Error> {
@@ -25,11 +42,13 @@ impl Scope {
             // A switch observes the members at the source itself, and waits for them to leave.
             LinkAction::Switch => vec![
                 Box::pin(self.further_here()).await?,
+                Box::pin(self.blocked_by_members()).await?,
                 Box::pin(self.running_here()).await?,
                 Box::pin(self.refused_queues()).await?,
             ],
             LinkAction::Finish => vec![
                 Box::pin(self.members_at_source()).await?,
+                Box::pin(self.further_at_source()).await?,
                 Box::pin(self.only_at_source()).await?,
             ],
         };
@@ -39,26 +58,68 @@ impl Scope {
     /// Returns the obstacle that the offsets here are which the handover would rewind, if any.
     async fn further_here(&self) -> Result<Option<Obstacle>, Error> {
         let mut groups = link_groups(&self.here, &self.source).await?;
-        // A group with members has moved here already, and the handover leaves it alone.
-        for moved in active_groups(&self.here, &self.source, |_| true).await? {
-            groups.remove(&moved.group);
+        // The handover cannot change a group that has members here.
+        for running in active_groups(&self.here, &self.source, |_| true).await? {
+            groups.remove(&running.group);
         }
-        // These are read first, so that a group that is still running cannot seem further here.
-        let ours = offsets(&self.here, &groups).await?;
-        let theirs = offsets(&self.there, &groups).await?;
-        let mut further = Vec::new();
-        for (key, here) in &ours {
-            let (group, partition) = key;
-            let Some(source) = theirs.get(key) else { continue };
-            if here > source && self.has_topic(&partition.topic) {
-                further.push(format!(
-                    "\"{group}\" in {partition} ({here} here, {source} at the source)"
-                ));
+        let mut compared = self.compare_offsets(&groups).await?;
+        compared.retain(|pair| pair.here > Some(pair.source));
+        let remedy = "If that lasts for more than a minute, set the same offsets in both clusters \
+                      with `sapwood group seek`.";
+        let further = compared.iter().map(ToString::to_string);
+        Ok(Obstacle::of(Check::Groups, "groups are further here", further, remedy))
+    }
+
+    /// Returns the obstacle that the offsets are which the handover cannot store, because their group
+    /// has members here, if any.
+    pub(in crate::link) async fn blocked_by_members(&self) -> Result<Option<Obstacle>, Error> {
+        let mut groups = BTreeSet::new();
+        let mut assigned = BTreeSet::new();
+        for running in active_groups(&self.here, &self.source, |group| !group.is_share()).await? {
+            for partition in running.members.iter().flat_map(|member| &member.assignment) {
+                assigned.insert((running.group.clone(), partition.clone()));
+            }
+            groups.insert(running.group);
+        }
+        let mut blocked = Vec::new();
+        for pair in self.compare_offsets(&groups).await? {
+            // A member that reads the copy, and has overtaken the source, has moved already.
+            let is_read_here = assigned.contains(&(pair.group.clone(), pair.partition.clone()));
+            let has_moved = is_read_here && pair.here > Some(pair.source);
+            if pair.here != Some(pair.source) && !has_moved {
+                blocked.push(pair.to_string());
             }
         }
-        let remedy = "If that lasts for more than a few seconds, set the same offsets in both \
-                      clusters with `sapwood group seek`.";
-        Ok(Obstacle::of(Check::Groups, "groups are further here", further, remedy))
+        let problem = "groups cannot take the source's offsets while they have members here";
+        let remedy = "Stop these members until the switch, or exclude the groups from the link.";
+        Ok(Obstacle::of(Check::Groups, problem, blocked, remedy))
+    }
+
+    /// Returns the obstacle that the offsets are which the source has beyond those here, if any.
+    async fn further_at_source(&self) -> Result<Option<Obstacle>, Error> {
+        let groups = link_groups(&self.there, &self.source).await?;
+        let mut compared = self.compare_offsets(&groups).await?;
+        compared.retain(|pair| pair.here < Some(pair.source));
+        let remedy = "Move the consumers that still use the source. Then set the offsets here with \
+                      `sapwood group seek`, or delete the groups there.";
+        let further = compared.iter().map(ToString::to_string);
+        Ok(Obstacle::of(Check::Groups, "groups are further at the source", further, remedy))
+    }
+
+    /// Returns each offset that the source has for these groups in the link's topics, with ours.
+    async fn compare_offsets(&self, groups: &BTreeSet<String>) -> Result<Vec<OffsetPair>, Error> {
+        // Ours are read first, so that a group that runs at the source cannot seem further here.
+        let ours = offsets(&self.here, groups).await?;
+        let theirs = offsets(&self.there, groups).await?;
+        let mut pairs = Vec::new();
+        for (key, source) in theirs {
+            let here = ours.get(&key).copied();
+            let (group, partition) = key;
+            if self.has_topic(&partition.topic) {
+                pairs.push(OffsetPair { group, partition, here, source });
+            }
+        }
+        Ok(pairs)
     }
 
     /// Returns the obstacle that the transactional ids are whose producer ids Kafka assigned before

@@ -1,7 +1,5 @@
 //! A fence locks producers out of the source.
 
-use std::time::Duration;
-
 use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait, write_numbers};
 
 use super::LIMIT;
@@ -58,6 +56,10 @@ fn start() -> (Sapwood, Sapwood) {
     (old, new)
 }
 
+fn has_fence(source: &Sapwood) -> bool {
+    administer(source, "acl list").contains("sapwood-fence")
+}
+
 #[test]
 #[ignore = "slow: switches twice"]
 fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
@@ -66,10 +68,7 @@ fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
     let address = new.address().to_string();
     let failed = std::thread::scope(|scope| {
         let switching = scope.spawn(|| run_sapwood(&address, "link switch old --fence"));
-        while !administer(&old, "acl list").contains("sapwood-fence") {
-            assert!(!switching.is_finished(), "the switch has ended without a fence");
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        wait::until("the fence", LIMIT, || has_fence(&old).then_some(())).expect("in time");
         // The fence does not apply to a super user.
         write_numbers(&old.address().to_string(), "orders", 0..1).expect("a record");
         switching.join().expect("no panic")
@@ -86,4 +85,21 @@ fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
     assert_eq!(as_alice(&new, &write), Some(0));
     assert_eq!(administer(&new, "topic consume orders -o start -e -q"), "0\nhello\nhello\n");
     administer(&new, "link finish old --yes");
+}
+
+#[test]
+#[ignore = "slow: restarts the broker"]
+fn the_fence_of_a_killed_switch_is_reported() {
+    let (old, mut new) = start();
+    let address = new.address().to_string();
+    std::thread::scope(|scope| {
+        scope.spawn(|| run_sapwood(&address, "link switch old --fence"));
+        wait::until("the fence", LIMIT, || has_fence(&old).then_some(())).expect("in time");
+        new.kill();
+    });
+    new.restart().expect("a restart");
+    let text = "the fence of an unfinished switch denies writes at the source: orders";
+    let is_reported = || administer(&new, "link describe old -o json").contains(text).then_some(());
+    wait::until_slowly("the problem", LIMIT, is_reported).expect("in time");
+    assert!(administer(&new, "link finish old --force --dry-run").contains(text));
 }
