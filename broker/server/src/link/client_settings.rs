@@ -105,7 +105,7 @@ fn encoder_secret<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, St
     })
 }
 
-/// Returns the secret for new values, unless it could be guessed. Values that an earlier release has encrypted with it stay readable.
+/// Returns the secret for new values, unless it could be guessed.
 fn strong<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, String> {
     if config.links.password_encoder_secret.as_ref().is_some_and(Secret::is_weak) {
         let min = Secret::CHARACTERS_MIN;
