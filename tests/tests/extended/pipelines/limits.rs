@@ -1,5 +1,7 @@
 //! The quotas of tenants, as they apply to deleted topics.
 
+use std::time::Duration;
+
 use sapwood_tests::process::wait;
 
 use super::{LIMIT, Pipeline};
@@ -24,4 +26,34 @@ async fn the_trash_of_a_tenant_counts_against_its_quotas() {
             .then_some(())
     };
     wait::until_slowly("the log", LIMIT, is_logged).expect("both are logged");
+}
+
+/// Regression: for half a second, a deleted topic counted both as live and as trash, and was purged.
+#[tokio::test]
+async fn a_deleted_topic_that_fits_its_quota_is_kept_whenever_it_is_deleted() {
+    let pipeline = Pipeline::start();
+    let topics = Vec::from_iter((10..30).map(|tenant| format!("team-{tenant}.logs")));
+    for topic in &topics {
+        pipeline.run(&format!("quota set --topic {topic} --storage 100kB"));
+        pipeline.run(&format!("topic create {topic}"));
+        pipeline.write(topic, 1, 70_000).await;
+    }
+    // The deletions spread over more than one interval of the trash.
+    for topic in &topics {
+        pipeline.run(&format!("topic delete {topic} -y"));
+        wait::pause(Duration::from_millis(100));
+    }
+    // The purge of a later deletion shows that the trash has looked at all earlier ones.
+    pipeline.run("quota set --topic last.* --storage 100kB");
+    for topic in ["last.purged", "last.kept"] {
+        pipeline.run(&format!("topic create {topic}"));
+        pipeline.write(topic, 1, 70_000).await;
+        pipeline.run(&format!("topic delete {topic} -y"));
+    }
+    let trimmed = || {
+        let kept = pipeline.run("topic list --deleted -o name");
+        (!kept.contains("last.purged")).then_some(kept)
+    };
+    let kept = wait::until_slowly("the purge", LIMIT, trimmed).expect("the tenant yields");
+    assert_eq!(kept.lines().count(), topics.len() + 1, "{kept}");
 }

@@ -89,6 +89,7 @@ impl Partitions {
             }
             stored.update(entity, ledger.accounts.get(entity).map(|it| it.needed));
         }
+        stored.end_round();
         let removals = self.dirs.iter().flat_map(|dir| dir.removals.pending_bytes());
         let removals = removals.filter(|(topic, _)| topics.by_name(topic).is_some());
         let over_quota = Arc::new(ledger.over_quota(changed, removals));

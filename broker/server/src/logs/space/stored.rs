@@ -15,6 +15,7 @@ pub(crate) struct StoredBytes(Arc<Shared>);
 struct Shared {
     by_entity: ArcSwap<ChunkedMap<QuotaEntity, Arc<AtomicU64>>>,
     changes: AtomicU64,
+    rounds: AtomicU64,
 }
 
 impl StoredBytes {
@@ -32,6 +33,16 @@ impl StoredBytes {
     /// Returns a number that grows after each change.
     pub(super) fn changes(&self) -> u64 {
         self.0.changes.load(Ordering::Acquire)
+    }
+
+    /// Returns the number of rounds of measurements that have ended.
+    pub(super) fn rounds(&self) -> u64 {
+        self.0.rounds.load(Ordering::Acquire)
+    }
+
+    /// Ends a round, once all of its measurements are stored.
+    pub(super) fn end_round(&self) {
+        self.0.rounds.fetch_add(1, Ordering::Release);
     }
 
     /// Replaces all measurements.

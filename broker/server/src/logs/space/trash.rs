@@ -165,6 +165,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let mut must_limit = false;
     // The count of changes to the stored bytes at which the trash was within all storage quotas.
     let mut fitted_at = None;
+    let mut trashed_in_round = BTreeMap::new();
     loop {
         partitions.ticks.wait(INTERVAL).await;
         let has_news = revision.advance(partitions);
@@ -203,23 +204,39 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
             }
         }
         let changes = Some(stored.changes());
-        if fitted_at != changes && !limit_storage(partitions, &stored).await {
+        if fitted_at != changes && !limit_storage(partitions, &stored, &mut trashed_in_round).await
+        {
             fitted_at = changes;
         }
     }
 }
 
-/// Keeps the trash within the storage quotas. Returns whether it has exceeded one.
-async fn limit_storage(partitions: &Partitions, stored: &StoredBytes) -> bool {
+/// Keeps the trash within the storage quotas. Returns whether it may still exceed one.
+///
+/// `trashed_in_round` remembers [`StoredBytes::rounds`] at the first sight of each deleted topic.
+async fn limit_storage(
+    partitions: &Partitions,
+    stored: &StoredBytes,
+    trashed_in_round: &mut BTreeMap<Deletion, u64>,
+) -> bool {
+    let known = std::mem::take(trashed_in_round);
     let image = partitions.image();
     if !image.quotas().has_any(QuotaKey::Storage) {
         return false;
     }
-    let holdings = partitions.holdings(&image, trashed_bytes);
+    let mut holdings = partitions.holdings(&image, trashed_bytes);
+    let rounds = stored.rounds();
+    for deletion in keys(&holdings) {
+        trashed_in_round.insert(deletion, known.get(&deletion).copied().unwrap_or(rounds));
+    }
+    // Until a whole round of measurements has followed its deletion, a topic may also count as live.
+    // Counted twice, it would be purged although it fits.
+    holdings.retain(|(it, _)| rounds >= trashed_in_round[&(it.topic.id, it.deleted_at)] + 2);
+    let has_unmeasured = holdings.len() < trashed_in_round.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
     let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
     drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
-    !beyond.is_empty()
+    has_unmeasured || !beyond.is_empty()
 }
 
 /// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for all. Returns whether they have exceeded
