@@ -58,7 +58,7 @@ enum Command {
     #[command(flatten)]
     Client(cli::Commands),
     Migrate(Migrate),
-    /// Copy a running Kafka cluster, move its clients, and switch over
+    /// Copy a running Kafka cluster, and switch to the copy
     #[command(subcommand)]
     Link(LinkCommand),
     /// Inspect partitions on disk, even while a broker is running; changes nothing

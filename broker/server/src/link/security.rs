@@ -114,7 +114,10 @@ pub(super) async fn read(
     view: &ClusterView,
 ) -> Result<SourceSecurity, Error> {
     let (admin, all) = (Admin::new(source.cluster.clone()), AclFilter::default());
-    let (authorizer, acls) = match source.cluster.retrying(|| admin.describe_acls(&all)).await {
+    let described = source.cluster.retrying(|| admin.describe_acls(&all)).await;
+    // A link that copies no ACLs can still fence its source.
+    let fenced = described.as_deref().map(fence::fenced_topics).unwrap_or_default();
+    let (authorizer, acls) = match described {
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
             (SourceAuthorizer::Absent, Vec::new())
         }
@@ -126,7 +129,6 @@ pub(super) async fn read(
         Ok(acls) => (SourceAuthorizer::Copied, acls),
     };
     let (items, incomplete, problems) = Default::default();
-    let fenced = fence::fenced_topics(&acls);
     let mut found =
         SourceSecurity { authorizer, fenced, items, has_quotas: false, incomplete, problems };
     if let SourceAuthorizer::Unknown(why) = &found.authorizer {

@@ -81,6 +81,9 @@ impl Switch {
         }
         self.commit(&seen).await?;
         self.await_brokers().await;
+        // The problems of a copy no longer apply. If this fails, the next round clears them.
+        let refresh = CoordinateSwitch::CopySettings(self.scope.change.link.clone());
+        drop(self.scope.call_active(&refresh).await);
         Ok(())
     }
 

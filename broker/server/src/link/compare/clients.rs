@@ -13,6 +13,11 @@ use protocol::link::LinkAction;
 use crate::link::change::groups::{CONCURRENT_MAX, active_groups, link_groups, transactions};
 use crate::link::change::scope::Scope;
 
+/// The advice for groups whose offsets at the source are beyond those here.
+pub(super) const FURTHER_AT_SOURCE: &str = "If consumers still use the source, move them, and set \
+    their offsets here with `sapwood group seek`. If you have rewound or deleted the groups here, \
+    finish with --force.";
+
 /// Committed offsets, by group and partition.
 type Offsets = BTreeMap<(String, TopicPartition), Offset>;
 
@@ -49,7 +54,7 @@ impl Scope {
             LinkAction::Finish => vec![
                 Box::pin(self.members_at_source()).await?,
                 Box::pin(self.further_at_source()).await?,
-                Box::pin(self.only_at_source()).await?,
+                Box::pin(self.starts_further_at_source()).await?,
             ],
         };
         Ok(found.into_iter().flatten().collect())
@@ -100,10 +105,13 @@ impl Scope {
         let groups = link_groups(&self.there, &self.source).await?;
         let mut compared = self.compare_offsets(&groups).await?;
         compared.retain(|pair| pair.here < Some(pair.source));
-        let remedy = "Move the consumers that still use the source. Then set the offsets here with \
-                      `sapwood group seek`, or delete the groups there.";
         let further = compared.iter().map(ToString::to_string);
-        Ok(Obstacle::of(Check::Groups, "groups are further at the source", further, remedy))
+        Ok(Obstacle::of(
+            Check::Groups,
+            "groups are further at the source",
+            further,
+            FURTHER_AT_SOURCE,
+        ))
     }
 
     /// Returns each offset that the source has for these groups in the link's topics, with ours.

@@ -4,6 +4,7 @@ use client::Error;
 use client::admin::ListedGroup;
 use engine::link::{Check, Obstacle};
 
+use super::clients::FURTHER_AT_SOURCE;
 use crate::link::change::groups::{active_groups, listed_groups};
 use crate::link::change::scope::Scope;
 use crate::link::queues::{Pass, starts};
@@ -33,9 +34,15 @@ impl Scope {
     /// Returns the obstacle that the share groups and streams groups with members here are, if any.
     pub(super) async fn running_here(&self) -> Result<Option<Obstacle>, Error> {
         let is_wanted = |group: &ListedGroup| group.is_share() || group.is_streams();
-        let mut groups = active_groups(&self.here, &self.source, is_wanted).await?;
-        groups.retain(|group| self.may_read_link(group));
-        let names = groups.iter().map(|it| format!("{} group \"{}\"", it.protocol_type, it.group));
+        let partitions = self.partitions();
+        let mut names = Vec::new();
+        for group in active_groups(&self.here, &self.source, is_wanted).await? {
+            // Even members that read other topics keep a share group from taking start offsets.
+            let has_starts = !starts(&self.there, &group.group, &partitions).await?.is_empty();
+            if has_starts || self.may_read_link(&group) {
+                names.push(format!("{} group \"{}\"", group.protocol_type, group.group));
+            }
+        }
         Ok(Obstacle::of(
             Check::Groups,
             "share groups and streams groups cannot move while they have members here",
@@ -44,21 +51,22 @@ impl Scope {
         ))
     }
 
-    /// Returns the obstacle that the start offsets are which only the source has. Their groups could skip their backlog here.
-    pub(super) async fn only_at_source(&self) -> Result<Option<Obstacle>, Error> {
-        let (partitions, mut missing) = (self.partitions(), Vec::new());
+    /// Returns the obstacle that the start offsets are which the source has beyond those here. Their
+    /// groups would repeat records, or could skip their backlog if they have no start offset here.
+    pub(super) async fn starts_further_at_source(&self) -> Result<Option<Obstacle>, Error> {
+        let (partitions, mut further) = (self.partitions(), Vec::new());
         let listed = listed_groups(&self.there, &self.source).await?;
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
             let ours = starts(&self.here, &group, &partitions).await?;
             let mut theirs = starts(&self.there, &group, &partitions).await?;
-            theirs.retain(|of, start| start.is_some() && ours.get(of).is_none_or(Option::is_none));
-            missing.extend(theirs.keys().map(|of| format!("\"{group}\" in {of}")));
+            theirs.retain(|of, start| *start > ours.get(of).copied().flatten());
+            further.extend(theirs.keys().map(|of| format!("\"{group}\" in {of}")));
         }
         Ok(Obstacle::of(
             Check::Groups,
-            "share groups have start offsets only at the source",
-            missing,
-            "Set them here, or delete them there, with kafka-share-groups.sh.",
+            "share groups are further at the source",
+            further,
+            FURTHER_AT_SOURCE,
         ))
     }
 }

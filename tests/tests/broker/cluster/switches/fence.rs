@@ -31,8 +31,11 @@ fn as_alice(broker: &Sapwood, words: &str) -> Option<i32> {
 }
 
 /// Returns a source at which alice may write, and a cluster that copies it.
-fn start() -> (Sapwood, Sapwood) {
-    let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+fn start(link_flags: &str) -> (Sapwood, Sapwood) {
+    let secure = |properties: &mut Properties| {
+        properties.set("link.allow.wider.access", "true").enable_scram_and_acls();
+    };
+    let start = || Sapwood::start_with(secure).expect("a broker");
     let old = start();
     let new = start();
     administer(&new, "user create alice --password a-long-secret");
@@ -50,7 +53,7 @@ fn start() -> (Sapwood, Sapwood) {
     }
     let source = old.properties().scram_address();
     let settings = login("--source-setting", "link");
-    administer(&new, &format!("link create old --source {source} {settings}"));
+    administer(&new, &format!("link create old --source {source} {settings}{link_flags}"));
     let is_copied = || administer(&new, "topic list").contains("orders").then_some(());
     wait::until_slowly("the topic", LIMIT, is_copied).expect("in time");
     (old, new)
@@ -63,7 +66,7 @@ fn has_fence(source: &Sapwood) -> bool {
 #[test]
 #[ignore = "slow: switches twice"]
 fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
-    let (old, new) = start();
+    let (old, new) = start("");
     let acls = administer(&old, "acl list");
     let address = new.address().to_string();
     let failed = std::thread::scope(|scope| {
@@ -90,7 +93,7 @@ fn a_fence_is_removed_if_its_switch_fails_and_is_not_copied_if_it_succeeds() {
 #[test]
 #[ignore = "slow: restarts the broker"]
 fn the_fence_of_a_killed_switch_is_reported() {
-    let (old, mut new) = start();
+    let (old, mut new) = start(" --skip-acls");
     let address = new.address().to_string();
     std::thread::scope(|scope| {
         scope.spawn(|| run_sapwood(&address, "link switch old --fence"));

@@ -156,10 +156,18 @@ async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_nam
     link.source.admin().commit_offsets("both", &offsets).await.expect("a commit");
     link.assert_refuses(Switch, r#"in one cluster, but not in the other: "both""#).await;
     link.source.admin().delete_groups(&["both"]).await.expect("a response");
+    write(&link.here, &other, 1).await;
+    link.here.admin().alter_share_offsets(WORKERS, &local).await.expect("a start offset");
+    let worker = Worker::gets(&link.here, &other, &[0]).await;
+    link.assert_refuses(Switch, r#"members here: share group "workers""#).await;
+    worker.leave(Release, &[]).await;
     write(&link.source, &link.topic, 1).await;
     link.change(Switch).await;
     assert_eq!(link.start_offset(&link.here, "idle").await, Some(3), "the record is not skipped");
 
     link.set_start_offset(&link.source, "late", 0).await;
-    link.assert_refuses(Finish, r#"only at the source: "late" in orders-0"#).await;
+    link.set_start_offset(&link.source, WORKERS, 2).await;
+    let further =
+        r#"at the source: "ahead" in orders-0, "late" in orders-0, "workers" in orders-0"#;
+    link.assert_refuses(Finish, further).await;
 }
