@@ -68,7 +68,7 @@ impl Survey {
             .collect()
     }
 
-    /// Returns the obstacle that a fence is which an interrupted switch has left, if there is one.
+    /// Finds the topics that an interrupted switch has left fenced.
     fn stale_fence(&self, link: &str, image: &Image) -> Option<Obstacle> {
         let mut fenced = Vec::new();
         for (topic, linked) in linked_topics(link, image) {

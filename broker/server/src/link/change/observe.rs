@@ -110,8 +110,7 @@ impl Scope {
         Ok(ids)
     }
 
-    /// Returns the obstacle that the members are who read the link's topics at the source, if there
-    /// are any.
+    /// Finds the group members that read the link's topics at the source.
     pub(in crate::link) async fn members_at_source(&self) -> Result<Option<Obstacle>, Error> {
         let mut members = Vec::new();
         for group in active_groups(&self.there, &self.source, |_| true).await? {

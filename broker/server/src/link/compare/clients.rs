@@ -60,7 +60,7 @@ impl Scope {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Returns the obstacle that the offsets here are which the handover would rewind, if any.
+    /// Finds the offsets here that the handover would rewind.
     async fn further_here(&self) -> Result<Option<Obstacle>, Error> {
         let mut groups = link_groups(&self.here, &self.source).await?;
         // The handover cannot change a group that has members here.
@@ -75,8 +75,7 @@ impl Scope {
         Ok(Obstacle::of(Check::Groups, "groups are further here", further, remedy))
     }
 
-    /// Returns the obstacle that the offsets are which the handover cannot store, because their group
-    /// has members here, if any.
+    /// Finds the offsets that the handover cannot store, because their group has members here.
     pub(in crate::link) async fn blocked_by_members(&self) -> Result<Option<Obstacle>, Error> {
         let mut groups = BTreeSet::new();
         let mut assigned = BTreeSet::new();
@@ -100,7 +99,7 @@ impl Scope {
         Ok(Obstacle::of(Check::Groups, problem, blocked, remedy))
     }
 
-    /// Returns the obstacle that the offsets are which the source has beyond those here, if any.
+    /// Finds the offsets that are further at the source than here.
     async fn further_at_source(&self) -> Result<Option<Obstacle>, Error> {
         let groups = link_groups(&self.there, &self.source).await?;
         let mut compared = self.compare_offsets(&groups).await?;
@@ -130,8 +129,8 @@ impl Scope {
         Ok(pairs)
     }
 
-    /// Returns the obstacle that the transactional ids are whose producer ids Kafka assigned before
-    /// this cluster was adopted, if any. Unlike other producers, they keep their id after a restart.
+    /// Finds the transactional ids whose producer ids Kafka assigned before this cluster was adopted.
+    /// Unlike other producers, they keep their id after a restart.
     pub(super) async fn of_transactional_ids(&self) -> Result<Option<Obstacle>, Error> {
         if self.change.action != LinkAction::Switch {
             return Ok(None);

@@ -47,7 +47,7 @@ pub(super) async fn compare(scope: &Scope, view: &ClusterView) -> Result<Vec<Obs
     Ok(found)
 }
 
-/// Returns the obstacle that the records are which the source has gained since the switch, if any.
+/// Finds the records that the source has gained since the switch.
 pub(in crate::link) async fn late_records(
     broker: &Broker,
     source: &LinkSource,
@@ -111,7 +111,7 @@ async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
     Ok(pairs)
 }
 
-/// Returns the obstacle that the copies are which have records that the source lacks, if any.
+/// Finds the copies that have records which the source lacks.
 async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<Obstacle>, Error> {
     let ours = scope.here.cluster();
     let theirs = scope.there.cluster().with_own_lanes();

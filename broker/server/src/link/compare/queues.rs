@@ -25,13 +25,13 @@ impl Scope {
         ))
     }
 
-    /// Returns the obstacle that the groups are whose start offsets or settings this cluster rejects.
+    /// Finds the groups whose start offsets or settings this cluster rejects.
     pub(super) async fn refused_queues(&self) -> Result<Option<Obstacle>, Error> {
         let refused = self.copy_queues(Pass::Check).await?;
         Ok(Obstacle::of(Check::Groups, "groups cannot be handed over", refused, ""))
     }
 
-    /// Returns the obstacle that the share groups and streams groups with members here are, if any.
+    /// Finds the share groups and streams groups that have members here.
     pub(super) async fn running_here(&self) -> Result<Option<Obstacle>, Error> {
         let is_wanted = |group: &ListedGroup| group.is_share() || group.is_streams();
         let partitions = self.partitions();
@@ -51,8 +51,8 @@ impl Scope {
         ))
     }
 
-    /// Returns the obstacle that the start offsets are which the source has beyond those here. Their
-    /// groups would repeat records, or could skip their backlog if they have no start offset here.
+    /// Finds the start offsets that are further at the source than here. Their groups would repeat
+    /// records, or could skip their backlog if they have no start offset here.
     pub(super) async fn starts_further_at_source(&self) -> Result<Option<Obstacle>, Error> {
         let (partitions, mut further) = (self.partitions(), Vec::new());
         let listed = listed_groups(&self.there, &self.source).await?;
