@@ -4,7 +4,7 @@
 //!
 //! | # | applies to | rule | otherwise |
 //! |---|---|---|---|
-//! | 1 | clients | the last five batches do not include one with the same epoch and sequences | `Duplicate` |
+//! | 1 | clients | the last five batches do not include one with the same epoch and sequences, apart from those of ended transactions | `Duplicate` |
 //! | 2 | all but replicas | the epoch is not below the highest seen | `StaleEpoch` |
 //! | 3 | transactional data | the transaction is open here, or the coordinator has verified it | `InvalidTransaction` |
 //! | 4 | clients | a new epoch begins with sequence 0; the same epoch continues after the last record | `OutOfOrder` |

@@ -103,14 +103,19 @@ impl ProducerState {
     }
 
     /// Returns the batch with exactly this epoch and these sequences, if it was one of the last five.
+    ///
+    /// A batch of a transaction that has ended is never returned. That transaction may have been
+    /// aborted, and a client that reuses its sequences would be told that other records are stored.
     pub fn find(&self, batch: &ProducedBatch) -> Option<&KnownBatch> {
         if batch.producer_epoch != self.epoch {
             return None;
         }
-        self.batches().iter().find(|known| {
+        let known = self.batches().iter().find(|known| {
             known.base_sequence() == batch.base_sequence
                 && known.last_sequence == batch.last_sequence()
-        })
+        })?;
+        let is_open = self.open_since.is_some_and(|first| first <= known.last_offset);
+        (is_open || !batch.is_transactional_data()).then_some(known)
     }
 
     /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, clears the tracked batches. So does

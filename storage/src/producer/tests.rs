@@ -451,12 +451,13 @@ proptest! {
                     let sent = model.sent(id);
                     if let Some(old) = sent.len().checked_sub(back).and_then(|at| sent.get(at)) {
                         let again = ProducedBatch { base_offset: Offset(end), ..*old };
-                        let expected = if back <= WINDOW {
+                        let open_since = producers.get(old.producer_id).and_then(|state| state.open_since);
+                        let has_ended = old.is_transactional_data() && open_since.is_none_or(|first| first > old.base_offset);
+                        let expected = if back <= WINDOW && !has_ended {
                             Ok(Some((old.base_offset.get(), old.last_offset().get())))
                         } else {
                             Err(ErrorCode::OutOfOrderSequenceNumber)
                         };
-                        // Duplicates are checked before the transaction, which may have ended.
                         let got = send(&producers, VERIFIED, again);
                         prop_assert_eq!(got, expected);
                     }
