@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use bytes::Bytes;
 use protocol::ids::{Offset, TopicId};
@@ -26,6 +27,8 @@ pub(super) struct Replay {
     logs: BTreeMap<LogId, Vec<Entry>>,
     /// The evidence that entries may be missing. A torn last block is no damage: it was never acknowledged.
     pub(super) damage: Option<String>,
+    /// The topics with entries whose id no directory has. Only a log without an id needs them.
+    unclaimed_topics: OnceLock<BTreeSet<TopicId>>,
 }
 
 /// An extent, and the place of its copy.
@@ -41,7 +44,8 @@ struct Entry {
 pub(crate) struct Replayed {
     /// The offset below which all records were durable.
     pub(crate) durable: Offset,
-    /// True if the log has used a journal that is now damaged, or if its entries do not fit its segments.
+    /// True if the log has used a journal that is now damaged, if its entries do not fit its segments, or if
+    /// it has lost the id that would find them.
     pub(crate) is_incomplete: bool,
 }
 
@@ -64,7 +68,8 @@ impl Replay {
         }
         let mut logs = BTreeMap::<_, Vec<_>>::new();
         let Some(newest) = found.last_key_value().map(|(_, (_, block))| block.header) else {
-            return Ok(Self { path, logs, damage: Some("it has no intact block".into()) });
+            let damage = Some("it has no intact block".into());
+            return Ok(Self { path, logs, damage, unclaimed_topics: OnceLock::new() });
         };
         let file = (0..newest.files).find(|file| !whole.contains(file));
         let block = (newest.tail..newest.sequence).find(|number| !found.contains_key(number));
@@ -77,7 +82,7 @@ impl Replay {
                 logs.entry(extent.log).or_default().push(entry);
             }
         }
-        Ok(Self { path, logs, damage })
+        Ok(Self { path, logs, damage, unclaimed_topics: OnceLock::new() })
     }
 
     pub(super) fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
@@ -97,6 +102,10 @@ impl Replay {
         let ids: Vec<_> = names().filter_map(LogId::parse).collect();
         let is_incomplete = self.damage.is_some() && !ids.is_empty();
         let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
+        if ids.is_empty() && self.may_have_unclaimed_entries(disk, folder) {
+            tracing::error!(folder = %folder.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
+            replayed.is_incomplete = true;
+        }
         for (id, entries) in ids.iter().filter_map(|id| self.logs.get_key_value(id)) {
             // The file of such an id is left over from an earlier copy of the directory.
             if ids.iter().any(|other| other.succeeds(*id))
@@ -115,6 +124,33 @@ impl Replay {
             id.revoke(disk, folder)?;
         }
         Ok(replayed)
+    }
+
+    /// Returns whether entries that no directory claims may belong to the log in `folder`. An entry
+    /// names its topic, but not its partition.
+    fn may_have_unclaimed_entries(&self, disk: &AnyDisk, folder: &Path) -> bool {
+        // A new log has no topic id yet, and an unreadable one is reported when the log is opened.
+        let Ok(Some(topic)) = partition_metadata::read(disk, folder) else { return false };
+        self.unclaimed_topics.get_or_init(|| self.find_unclaimed_topics(disk)).contains(&topic)
+    }
+
+    fn find_unclaimed_topics(&self, disk: &AnyDisk) -> BTreeSet<TopicId> {
+        let log_dir = self.path.parent().expect("a journal is inside its log dir");
+        let mut claimed = BTreeSet::new();
+        for folder in disk.list(log_dir).unwrap_or_default().iter().filter(|entry| entry.is_dir) {
+            for file in disk.list(&log_dir.join(&folder.name)).unwrap_or_default() {
+                claimed.extend(LogId::parse(&file.name));
+            }
+        }
+        let mut topics = BTreeSet::new();
+        for (id, entries) in &self.logs {
+            // A log that has revoked its entries, or was replayed already, has a later id.
+            let next = claimed.range(id..).next();
+            if !next.is_some_and(|next| next == id || next.succeeds(*id)) {
+                topics.insert(entries[0].extent.topic);
+            }
+        }
+        topics
     }
 
     /// Restores the segments of one log, which have these `bases`. Returns `false` at the first entry that does not fit.

@@ -81,6 +81,27 @@ fn start_on(machine: &mut Machine, disk: MemDisk, case: &str) -> Vec<BTreeMap<Of
     process.logs.iter().map(records).collect()
 }
 
+/// Regression: without its id, a log silently lacked the records that only the journal had.
+#[test]
+fn a_log_that_has_lost_its_id_is_complete_or_suspect() {
+    let mut shortened = 0;
+    for number in (2..90).step_by(3) {
+        let (mut machine, _, later) = history(number);
+        let expected = start_on(&mut machine, disk_with(later.only(|_| true)), "with its id");
+        let folder = partition(0).to_string();
+        let is_own_id =
+            |path: &Path| is_id(path) && path.parent().is_some_and(|dir| dir.ends_with(&folder));
+        machine.disk = disk_with(later.only(|path| !is_own_id(path)));
+        let process = machine.start().expect("it starts");
+        let log = &process.logs[0];
+        if records(log) != expected[0] {
+            shortened += 1;
+            assert!(log.suspect_from().is_some(), "history {number} loses records silently");
+        }
+    }
+    assert!(shortened > 0, "no history needs the journal");
+}
+
 #[test]
 fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
     // Here the rest of a torn batch follows the restored one, and was once taken for a later format.
