@@ -49,6 +49,13 @@ wire_enum! {
     }
 }
 
+impl Acks {
+    /// Returns whether this acknowledgement promises more than `other`.
+    pub fn is_stronger_than(self, other: Self) -> bool {
+        matches!((self, other), (Self::All, Self::None | Self::Leader) | (Self::Leader, Self::None))
+    }
+}
+
 impl Default for Acks {
     /// Returns the default of Kafka's producers since 3.0 (KIP-679).
     fn default() -> Self {

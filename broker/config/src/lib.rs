@@ -90,5 +90,6 @@ pub use target::Target;
 pub use throttled::ThrottledReplicas;
 pub use topic::{TOPIC_ROWS, TopicConfig};
 pub use value::{
-    CleanupPolicy, CompressionType, Count, Kind, MessageTimestampType, Minutes, Ms, Secret, Value,
+    CleanupPolicy, CompressionType, Count, Kind, MessageTimestampType, MinAcks, Minutes, Ms,
+    Secret, Value,
 };

@@ -10,7 +10,7 @@ use super::layers::Overrides;
 use super::row::InheritedRow;
 use super::rows::reasons::UPLOADS_BY_SIZE;
 use super::throttled::ThrottledReplicas;
-use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType};
+use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, MinAcks};
 
 inherited_keys! {
     /// The supported keys of a topic, typed: the topic's overrides, or else the broker's values.
@@ -73,6 +73,10 @@ inherited_keys! {
     compression_zstd_level: i32 = "compression.zstd.level", between(-131_072, 22), from("compression.zstd.level", |broker| broker.log.compression_zstd_level);
     /// The minimum number of in-sync replicas for produce requests with `acks=all`. If there are fewer, such requests are rejected.
     min_insync_replicas: i32 = "min.insync.replicas", at_least(1), from("min.insync.replicas", |broker| broker.replication.min_insync_replicas);
+    /// With `all`, the broker answers produce requests with `acks=1` as it answers those with `acks=all`, so their records survive a
+    /// crash or a network failure. With `1`, producers get what they ask for. Requests with `acks=0` get no response, so this does not
+    /// protect them. Sapwood-specific.
+    min_acks: MinAcks = "min.acks", Check::OneOf(MinAcks::TEXTS), from("min.acks", |broker| broker.replication.min_acks);
     /// If true, a replica that lacks acknowledged records can become the leader if no other one is available. This trades durability for
     /// availability.
     unclean_leader_election_enable: bool = "unclean.leader.election.enable", Check::Any, from("unclean.leader.election.enable", |broker| broker.replication.unclean_leader_election_enable);

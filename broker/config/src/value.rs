@@ -356,6 +356,16 @@ choice! {
     }
 }
 
+choice! {
+    /// The weakest acknowledgement that a producer gets (`min.acks`).
+    MinAcks {
+        /// Producers get the acknowledgement that they ask for.
+        Leader = "1",
+        /// `acks=1` is answered like `acks=all`.
+        All = "all",
+    }
+}
+
 /// The cleanup policy of a topic (`cleanup.policy`). If neither field is true, all records are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct CleanupPolicy {

@@ -206,6 +206,7 @@ impl Observer {
         let facts = config.cluster.listeners.iter().map(|listener| listener.facts(has_authorizer));
         let open = facts.filter(|of| !of.authenticates).map(|of| (of.name, of.bind_host));
         let fenced_since = self.events.lock().fenced_since();
+        let failures = broker.peers().failures();
         let history = self.history.lock();
         Report {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -220,6 +221,7 @@ impl Observer {
             connections: listeners.iter().map(|(_, listener)| listener.connections.get()).sum(),
             certificates: certificates.filter(|(_, expiry)| *expiry > 0).collect(),
             fenced_since,
+            peer_failures: failures.into_iter().map(|it| (it.broker, it.reason)).collect(),
             rates: history.all().now(),
             history: history.all().rates(),
             topic_rates: history.busy_topics(),

@@ -38,6 +38,8 @@ pub(crate) struct Report {
     pub(crate) certificates: BTreeMap<Arc<str>, i64>,
     /// The time at which it saw each fenced broker being fenced, in milliseconds since the Unix epoch.
     pub(crate) fenced_since: BTreeMap<i32, i64>,
+    /// The nodes that it cannot reach: a broker or else the controllers, with the symptom.
+    pub(crate) peer_failures: Vec<(Option<i32>, String)>,
     pub(crate) rates: Rates,
     /// The rates of the last hour, oldest first.
     pub(crate) history: Vec<Rates>,

@@ -113,6 +113,7 @@ async fn live(host: &Arc<RaftHost>, id: NodeId) -> (i64, JoinHandle<()>) {
         epoch,
         caught_up: true,
         want_fence: false,
+        is_stopping: false,
         want_shut_down: false,
         read_only: false,
     };

@@ -88,7 +88,7 @@ pub use host::RaftHost;
 pub use message::QuorumRole;
 pub use network::{Lane, NoTransport, Transport};
 pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
-pub use quorum::{QuorumInfo, ReplicaInfo};
+pub use quorum::{QUORUM_SILENCE_MAX, QuorumInfo, ReplicaInfo};
 pub use start::has_log;
 pub use start_error::StartError;
 pub use stopped_log::StoppedLog;

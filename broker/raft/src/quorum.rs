@@ -18,7 +18,7 @@ type Instant = <Runtime as AsyncRuntime>::Instant;
 
 /// The maximum time without a response from a majority before this node stops acting as the active controller. After that the
 /// majority may have elected another controller, which fences the brokers that can reach only this node.
-const SILENCE_MAX: Duration = Duration::from_secs(2);
+pub const QUORUM_SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The maximum age of a timestamp in a message: one month. A greater age is capped when the message is decoded.
 const AGE_MAX_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
@@ -96,7 +96,8 @@ impl QuorumInfo {
     /// Returns the number of voters that have recently responded to this node, including itself. Meaningful only on the leader.
     pub fn responsive_voters(&self) -> usize {
         let answers = |voter: &&ReplicaInfo| {
-            Some(voter.id) == self.leader || voter.heard_ago().is_some_and(|ago| ago <= SILENCE_MAX)
+            Some(voter.id) == self.leader
+                || voter.heard_ago().is_some_and(|ago| ago <= QUORUM_SILENCE_MAX)
         };
         self.voters.iter().filter(answers).count()
     }

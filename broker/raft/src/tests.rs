@@ -221,6 +221,7 @@ async fn requests_are_answered_in_time_while_the_disk_hangs() {
         epoch,
         caught_up: true,
         want_fence: false,
+        is_stopping: false,
         want_shut_down: false,
         read_only: false,
     };

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
+use protocol::Acks;
 use protocol::extension::{
     ClientActivity, DeletedTopic, Extension, ListDeletedTopics, PurgeDeletedTopics, TopicActivity,
     UndeleteTopic,
@@ -25,7 +26,7 @@ impl Admin {
         request: &E,
         doing: &str,
     ) -> Result<E::Response, Error> {
-        call(&self.cluster.node(broker, Lane::Ordinary).await?, request, doing).await
+        call_extension(&self.cluster.node(broker, Lane::Ordinary).await?, request, doing).await
     }
 
     /// Sends an extension to any broker.
@@ -34,7 +35,7 @@ impl Admin {
         request: &E,
         doing: &str,
     ) -> Result<E::Response, Error> {
-        call(&self.cluster.any().await?, request, doing).await
+        call_extension(&self.cluster.any().await?, request, doing).await
     }
 
     /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none of them responds.
@@ -76,14 +77,16 @@ impl Admin {
     /// sizes are those on that broker.
     #[boxed]
     pub async fn deleted_topics_on_one_broker(&self) -> Result<Vec<DeletedTopic>, Error> {
-        call(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics").await
+        call_extension(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics")
+            .await
     }
 
     /// Brings a deleted topic back under this name.
     #[boxed]
     pub async fn undelete_topic(&self, id: TopicId, name: &str) -> Result<(), Error> {
         let request = UndeleteTopic { id: id.0, name: name.to_owned() };
-        call(&self.cluster.any().await?, &request, &format!("undelete topic \"{name}\"")).await
+        call_extension(&self.cluster.any().await?, &request, &format!("undelete topic \"{name}\""))
+            .await
     }
 
     /// Erases a deleted topic, so that it can no longer be undeleted.
@@ -106,12 +109,18 @@ impl Admin {
         ids: impl IntoIterator<Item = TopicId>,
     ) -> Result<BTreeSet<TopicId>, Error> {
         let request = PurgeDeletedTopics { ids: ids.into_iter().map(|id| id.0).collect() };
-        let purged = call(&self.cluster.any().await?, &request, "purge deleted topics").await?;
+        let purged =
+            call_extension(&self.cluster.any().await?, &request, "purge deleted topics").await?;
         Ok(purged.into_iter().map(TopicId).collect())
     }
 }
 
-async fn call<E: Extension>(
+/// Sends an extension over a connection. `doing` names the purpose in an error, such as `list failures`.
+///
+/// # Errors
+///
+/// Fails if the connection does, if the broker is not Sapwood, or if it refuses the request.
+pub async fn call_extension<E: Extension>(
     connection: &Connection,
     request: &E,
     doing: &str,
@@ -199,6 +208,7 @@ fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
         requests: one.requests.saturating_add(other.requests),
         idle_ms: one.idle_ms.min(other.idle_ms),
         last_write_ms: one.last_write_ms.into_iter().chain(other.last_write_ms).min(),
+        acks: weaker_acks(one.acks, other.acks),
         throttled_ms: one.throttled_ms.max(other.throttled_ms),
         is_throttled: one.is_throttled || other.is_throttled,
         last_error: one
@@ -208,5 +218,13 @@ fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
             .chain(other.last_error)
             .min_by_key(|error| error.age_ms),
         ..one
+    }
+}
+
+/// Returns the weaker of two codes of [`Acks`], or the one that is known.
+fn weaker_acks(one: Option<i16>, other: Option<i16>) -> Option<i16> {
+    match (one.and_then(Acks::from_code), other.and_then(Acks::from_code)) {
+        (Some(first), Some(second)) if first.is_stronger_than(second) => other,
+        _ => one.or(other),
     }
 }

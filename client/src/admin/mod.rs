@@ -54,7 +54,7 @@ pub use config_resources::ConfigResourceKind;
 pub use configs::{ConfigChange, ConfigEntry, ConfigSource, ConfigSynonym, Resource};
 pub use describe_topics::{PartitionDescription, TopicDescription};
 pub use elections::Election;
-pub use extensions::{merge_clients, merge_topics};
+pub use extensions::{call_extension, merge_clients, merge_topics};
 pub use features::{Feature, FeatureChange, Features, UpgradeType};
 pub use groups::{GroupDescription, GroupMember, GroupType, ListedGroup};
 pub use hanging::{OpenTransaction, open_transactions};

@@ -100,9 +100,25 @@ impl Cluster {
         known.dedup();
         let wanted =
             if known.is_empty() { TopicSelection::Brokers } else { TopicSelection::Topics(known) };
-        if let Err(error) = self.refresh(wanted).await {
+        if let Err(error) = self.refresh_or_move_on(wanted).await {
             tracing::debug!(%error, "cannot refresh the metadata; using the cached metadata");
         }
+    }
+
+    /// Refreshes the view. If the broker that answers omits itself, the next request goes to another
+    /// one, as it does in Kafka's clients. Such a broker is cut off, and does not know the new leaders.
+    pub(crate) async fn refresh_or_move_on(
+        &self,
+        wanted: TopicSelection,
+    ) -> Result<Arc<ClusterView>, Error> {
+        let asked = self.any().await?;
+        let view = self.refresh(wanted).await?;
+        // A broker names itself as the controller.
+        let omits_itself = view.controller.is_some_and(|id| !view.brokers.contains_key(&id));
+        if omits_itself && !self.options().keeps_bootstrap {
+            self.shared.nodes.lock().avoid(asked.address());
+        }
+        Ok(view)
     }
 
     async fn fetch_metadata(

@@ -253,8 +253,10 @@ impl Cluster {
         let view = self.view();
         let given = self.options().bootstrap.iter();
         let known = view.brokers.values().map(|broker| &broker.address);
+        let mut addresses = Vec::from_iter(given.chain(known));
+        self.shared.nodes.lock().sort_by_preference(&mut addresses);
         let mut failures = Vec::new();
-        for address in given.chain(known) {
+        for address in addresses {
             if failures.iter().any(|(tried, _)| *tried == address) {
                 continue;
             }

@@ -29,6 +29,8 @@ pub(super) struct Nodes {
     answered: Option<Address>,
     /// The advertised addresses that have been reached before. If one fails later, its broker is down, not misconfigured.
     reached: BTreeSet<Address>,
+    /// The addresses that a new connection to any broker tries last, in this order.
+    avoided: Vec<Address>,
 }
 
 impl Nodes {
@@ -65,6 +67,20 @@ impl Nodes {
     pub(super) fn keep_bootstrap(&mut self, connection: Connection) {
         self.answered = Some(connection.address().clone());
         self.bootstrap = Some(connection);
+    }
+
+    /// Stops asking the broker at this address, as long as another one answers.
+    pub(super) fn avoid(&mut self, address: &Address) {
+        self.bootstrap.take_if(|connection| connection.address() == address);
+        self.open.retain(|_, connection| connection.address() != address);
+        self.avoided.retain(|avoided| avoided != address);
+        self.avoided.push(address.clone());
+    }
+
+    /// Moves the avoided addresses to the end.
+    pub(super) fn sort_by_preference(&self, addresses: &mut [&Address]) {
+        addresses
+            .sort_by_key(|address| self.avoided.iter().position(|avoided| avoided == *address));
     }
 
     pub(super) fn bootstrap_address(&self) -> Option<Address> {

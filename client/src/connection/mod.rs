@@ -100,8 +100,20 @@ struct Shared {
     room: Arc<Semaphore>,
     correlation: AtomicI32,
     pipeline: Mutex<Pipeline>,
+    last_received: LastReceived,
     /// The writer task and the reader task. They only hold weak references to this state.
     tasks: OnceLock<[AbortHandle; 2]>,
+}
+
+/// The time at which a connection last received bytes. It does not keep the connection open.
+#[derive(Clone, Debug)]
+pub struct LastReceived(Arc<Mutex<Instant>>);
+
+impl LastReceived {
+    /// Returns that time, or the time at which the connection was opened.
+    pub fn get(&self) -> Instant {
+        *self.0.lock()
+    }
 }
 
 /// The requests in flight. Both queues are filled under one lock, so they have the same order.
@@ -183,6 +195,7 @@ impl Connection {
                 waiting: VecDeque::new(),
                 ended: None,
             }),
+            last_received: LastReceived(Arc::new(Mutex::new(Instant::now()))),
             tasks: OnceLock::new(),
         });
         let writer = tokio::spawn(writer::run(stream.writer, outgoing, Arc::downgrade(&shared)));
@@ -200,6 +213,11 @@ impl Connection {
     /// The API versions that the peer supports.
     pub fn versions(&self) -> &Versions {
         &self.versions
+    }
+
+    /// Returns a handle that shows whether a response that takes long is still arriving.
+    pub fn last_received(&self) -> LastReceived {
+        self.shared.last_received.clone()
     }
 
     /// Returns why the connection has ended, or `None` if it is open.

@@ -4,6 +4,7 @@ use std::sync::Weak;
 
 use protocol::frame::{FrameDecoder, FrameLimits};
 use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::time::Instant;
 
 use super::{Shared, describe};
 use crate::error::Error;
@@ -20,7 +21,10 @@ pub(super) async fn run(
         let Some(shared) = shared.upgrade() else { return };
         let result = match read {
             Ok(0) => Err(shared.disconnected("the broker closed the connection")),
-            Ok(_) => deliver(&mut decoder, &shared),
+            Ok(_) => {
+                *shared.last_received.0.lock() = Instant::now();
+                deliver(&mut decoder, &shared)
+            }
             Err(error) => Err(shared.disconnected(describe(&error))),
         };
         if let Err(error) = result {

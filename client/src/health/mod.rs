@@ -19,7 +19,9 @@ mod verdict;
 mod words;
 
 pub use self::lag::{lag, unread};
-pub use self::outage::{NodeFacts, Outage, UnavailableBroker, Voter, broker_name, quorum_advice};
+pub use self::outage::{
+    BrokenLink, NodeFacts, Outage, UnavailableBroker, Voter, broker_name, quorum_advice,
+};
 pub use self::pipelines::PipelineFacts;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};

@@ -1,8 +1,12 @@
-//! The diagnosis of outages: brokers and controllers that are down, and the lack of a quorum.
+//! The diagnosis of outages: brokers and controllers that are down, broken links between them, and
+//! the lack of a quorum.
 //!
 //! `cluster health`, `doctor`, `top` and the console collect the facts, each from where it stands,
 //! and show the same sentences.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::extension::PeerFailure;
 use protocol::ids::NodeId;
 
 use crate::wording::{agree, counted, list};
@@ -20,6 +24,21 @@ pub struct NodeFacts {
     pub lacks_controller: bool,
     /// The voters of the quorum, if they are known.
     pub voters: Vec<Voter>,
+    /// The active controller, if it is known.
+    pub controller: Option<NodeId>,
+    /// The failures that each responding broker has with other nodes.
+    pub peer_failures: BTreeMap<NodeId, Vec<PeerFailure>>,
+}
+
+/// A connection that fails although the nodes at both ends are running.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BrokenLink {
+    /// The broker that opens the connection.
+    pub from: NodeId,
+    /// The broker or controller that it cannot reach.
+    pub to: NodeId,
+    /// Both nodes and the symptom, as a phrase: `broker 1 cannot reach broker 2 (…)`.
+    pub description: String,
 }
 
 /// A broker that is fenced or does not respond.
@@ -33,6 +52,8 @@ pub struct UnavailableBroker {
     pub rack: Option<String>,
     /// True if the active controller has fenced it.
     pub is_fenced: bool,
+    /// True if it responds to the observer, so that it is not down.
+    pub responds: bool,
     /// The formatted time at which it was fenced, if that is known.
     pub fenced_since: Option<String>,
 }
@@ -69,7 +90,7 @@ impl NodeFacts {
             return vec![self.no_controller()];
         }
         let (fenced, unreachable): (Vec<_>, Vec<_>) =
-            self.unavailable.iter().partition(|broker| broker.is_fenced);
+            self.silent().partition(|broker| broker.is_fenced);
         let mut outages = Vec::new();
         if !fenced.is_empty() {
             let advice = start_all(&fenced, "its log", "their logs");
@@ -82,6 +103,18 @@ impl NodeFacts {
             let state = format!("down or unreachable from {}", self.observer);
             outages.push(self.of_brokers(&unreachable, &state, advice));
         }
+        let links = self.broken_links();
+        if !links.is_empty() {
+            outages.push(of_links(&links));
+        }
+        for broker in self.unavailable.iter().filter(|broker| broker.responds) {
+            outages.push(Outage {
+                brokers: vec![broker.id],
+                cause: broker.describe_fenced(),
+                details: Vec::new(),
+                advice: "Check its log, and its connection to the controllers.".to_owned(),
+            });
+        }
         for voter in &self.voters {
             // A voter that is a broker has been reported as one.
             if voter.is_silent && !voter.is_broker {
@@ -91,8 +124,33 @@ impl NodeFacts {
         outages
     }
 
+    /// Returns the failures between nodes that are running. A node that is down explains the others.
+    pub fn broken_links(&self) -> Vec<BrokenLink> {
+        let mut links = Vec::new();
+        for (from, failures) in &self.peer_failures {
+            for failure in failures {
+                let (to, role) = match (failure.broker, self.controller) {
+                    (Some(broker), _) => (NodeId(broker), "broker"),
+                    (None, Some(controller)) => (controller, "the active controller, node"),
+                    (None, None) => continue,
+                };
+                if to != *from && self.silent().all(|broker| broker.id != to) {
+                    let reason = &failure.reason;
+                    let description = format!("broker {from} cannot reach {role} {to} ({reason})");
+                    links.push(BrokenLink { from: *from, to, description });
+                }
+            }
+        }
+        links
+    }
+
+    /// Returns the brokers that do not respond to the observer.
+    fn silent(&self) -> impl Iterator<Item = &UnavailableBroker> {
+        self.unavailable.iter().filter(|broker| !broker.responds)
+    }
+
     fn no_controller(&self) -> Outage {
-        let brokers = Vec::from_iter(self.unavailable.iter().map(|broker| broker.id));
+        let brokers = Vec::from_iter(self.silent().map(|broker| broker.id));
         let cause = if brokers.is_empty() {
             "There is no active controller.".to_owned()
         } else {
@@ -100,7 +158,8 @@ impl NodeFacts {
         };
         let mut details =
             vec!["No leader can be elected, and topics and settings cannot be changed.".to_owned()];
-        details.extend(self.unavailable.iter().map(|broker| broker.describe("down")));
+        details.extend(self.silent().map(|broker| broker.describe("down")));
+        details.extend(self.broken_links().iter().map(BrokenLink::sentence));
         let voters = Vec::from_iter(self.voters.iter().map(|voter| voter.id));
         let advice = quorum_advice("broker", &voters, &brokers);
         Outage { brokers, cause, details, advice }
@@ -137,7 +196,42 @@ impl NodeFacts {
     }
 }
 
+/// The maximum number of broken links whose symptoms an outage lists.
+const LINKS_LISTED_MAX: usize = 6;
+
+fn of_links(links: &[BrokenLink]) -> Outage {
+    let mut targets: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
+    let mut brokers = BTreeSet::new();
+    for link in links {
+        targets.entry(link.from).or_default().insert(link.to);
+        brokers.extend([link.from, link.to]);
+    }
+    let mut directions = Vec::new();
+    for (from, to) in &targets {
+        directions.push(format!("from node {from} to {}", list(to, "and")));
+    }
+    Outage {
+        brokers: brokers.into_iter().collect(),
+        cause: format!("Connections between running nodes fail: {}.", directions.join("; ")),
+        details: links.iter().take(LINKS_LISTED_MAX).map(BrokenLink::sentence).collect(),
+        advice: "Check the firewalls, the routes and the MTU between these nodes, and their \
+                 advertised.listeners."
+            .to_owned(),
+    }
+}
+
+impl BrokenLink {
+    fn sentence(&self) -> String {
+        format!("{}.", self.description.replacen("broker", "Broker", 1))
+    }
+}
+
 impl UnavailableBroker {
+    fn describe_fenced(&self) -> String {
+        let name = broker_name(self.id, &self.address, self.rack.as_deref());
+        format!("{name} is running, but the controller has fenced it.")
+    }
+
     fn describe(&self, state: &str) -> String {
         let name = broker_name(self.id, &self.address, self.rack.as_deref());
         match &self.fenced_since {
@@ -214,6 +308,7 @@ mod tests {
             address: format!("host{id}:9092"),
             rack: None,
             is_fenced,
+            responds: false,
             fenced_since: None,
         };
         let voter = |id| Voter { id: NodeId(id), is_broker: true, is_silent: false };
@@ -223,6 +318,7 @@ mod tests {
             unavailable: unavailable.iter().map(broker).collect(),
             lacks_controller,
             voters: (1..=5).map(voter).collect(),
+            ..NodeFacts::default()
         }
     }
 
@@ -240,6 +336,24 @@ mod tests {
         let unreachable = "Broker 1 (host1:9092) is down or unreachable from this machine. \
             Start broker 1. If it is running, check its advertised.listeners and the network.";
         assert_eq!(read(&facts(&[(1, false), (2, true), (3, true)], false)), [down, unreachable]);
+    }
+
+    #[test]
+    fn a_broken_link_is_named_with_its_direction_unless_its_target_is_down() {
+        let failure =
+            |broker| PeerFailure { broker, is_login_refused: false, reason: "why".into() };
+        let mut facts = facts(&[(2, true), (5, true)], false);
+        facts.unavailable[0].responds = true;
+        facts.controller = Some(NodeId(1));
+        facts.peer_failures.insert(NodeId(2), vec![failure(Some(3)), failure(None)]);
+        facts.peer_failures.insert(NodeId(4), vec![failure(Some(5))]);
+        let found = read(&facts);
+        assert!(found[0].starts_with("Broker 5 (host5:9092) is down."), "{found:?}");
+        let links = "Connections between running nodes fail: from node 2 to 1 and 3. \
+            Broker 2 cannot reach broker 3 (why). \
+            Broker 2 cannot reach the active controller, node 1 (why). Check";
+        assert!(found[1].starts_with(links), "{found:?}");
+        assert!(found[2].starts_with("Broker 2 (host2:9092) is running, but"), "{found:?}");
     }
 
     #[test]

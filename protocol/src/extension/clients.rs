@@ -26,6 +26,8 @@ messages! {
         idle_ms: i64,
         /// The time since it last wrote records, in milliseconds; `None` if it has written none.
         last_write_ms: Option<i64>,
+        /// The weakest `acks` of its recent writes, after `min.acks`: 0, 1 or −1 (all). `None` if it has written none.
+        acks: Option<i16>,
         /// The total time for which quotas have held it back, in milliseconds.
         throttled_ms: i64,
         /// True if a quota has held it back within the last 10 seconds.
@@ -63,10 +65,6 @@ messages! {
         /// The time since then, in milliseconds.
         age_ms: i64,
     }
-
-    /// Asks a broker for the ids of the other brokers that refuse its login.
-    #[derive(Debug, Default)]
-    ListRefusedLogins {}
 
     /// Asks a broker how its quotas are used.
     #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ mod backup;
 mod budget;
 mod clients;
 mod codec;
+mod peers;
 mod pipelines;
 mod queue;
 mod registry;
@@ -25,10 +26,10 @@ pub use self::budget::{
     DescribeSegments, FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget,
 };
 pub use self::clients::{
-    ClientActivity, ClientError, DescribeQuotaUsage, ListClients, ListRefusedLogins, QuotaUsage,
-    TopicActivity,
+    ClientActivity, ClientError, DescribeQuotaUsage, ListClients, QuotaUsage, TopicActivity,
 };
 pub use self::codec::Reply;
+pub use self::peers::{ListPeerFailures, PeerFailure};
 pub use self::pipelines::{
     ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
 };
@@ -55,7 +56,6 @@ macro_rules! with_extensions {
             DescribeQuotaUsage = 10_101 => Vec<QuotaUsage>;
             DescribeBacklogs = 10_102 => Vec<Backlog>;
             DescribeQueues = 10_103 => Vec<Queue>;
-            ListRefusedLogins = 10_104 => Vec<i32>;
             ListDeletedTopics = 10_105 => Vec<DeletedTopic>;
             UndeleteTopic = 10_106 => ();
             PurgeDeletedTopics = 10_107 => Vec<Uuid>;
@@ -81,6 +81,7 @@ macro_rules! with_extensions {
             ReadSchemaLog = 10_127 => SchemaLogPart;
             AppendSchemaLog = 10_128 => bool;
             HintBacklogs = 10_129 => ();
+            ListPeerFailures = 10_130 => Vec<PeerFailure>;
         }
     };
 }

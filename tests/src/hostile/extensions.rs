@@ -61,7 +61,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::DescribeQuotaUsage, &[]),
     (ApiKey::DescribeBacklogs, &[field("groups", array(STRING))]),
     (ApiKey::DescribeQueues, &[field("group_id", STRING)]),
-    (ApiKey::ListRefusedLogins, &[]),
+    (ApiKey::ListPeerFailures, &[]),
     (ApiKey::ListDeletedTopics, &[]),
     (ApiKey::UndeleteTopic, &[TOPIC_ID, NAME]),
     (ApiKey::PurgeDeletedTopics, &[field("ids", array(UUID))]),

@@ -23,6 +23,9 @@ use tokio::time::Instant;
 /// The number of unread bytes that a pipe can hold.
 const PIPE_BYTES: usize = 64 << 10;
 
+/// The largest packet that passes a link with a wrong MTU, in bytes.
+const SMALL_PACKET_BYTES: usize = 1_400;
+
 /// The simulated network. Clones share one network.
 #[derive(Clone)]
 pub(super) struct Network(Arc<Mutex<State>>);
@@ -114,6 +117,11 @@ pub(super) enum Trouble {
     Silence,
     /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still arrive.
     Firewall,
+    /// Like `Firewall`, but the packets are answered with a reset, as if the process had ended.
+    Refusal,
+    /// Like `Silence`, but only for full-size packets, as with a wrong MTU. Later packets of their
+    /// connections wait behind them.
+    LargePackets,
     /// Packets arrive this much later.
     Delay(Duration),
 }
@@ -214,12 +222,12 @@ impl Network {
         Ways { network: self.clone(), from: host.to_owned(), life }
     }
 
-    /// Waits until packets from one host can reach the other.
-    async fn await_route(&self, route: &Route) {
+    /// Waits until this many bytes from one host can reach the other.
+    async fn await_route(&self, route: &Route, bytes: usize) {
         if let Some(delay) = self.delay_on(route) {
             tokio::time::sleep(delay).await;
         }
-        while self.is_silent(route) || Instant::now() < *route.stalled.lock() {
+        while self.is_silent(route, bytes) || Instant::now() < *route.stalled.lock() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     }
@@ -229,17 +237,23 @@ impl Network {
         let troubles = state.troubles.iter().filter(|(way, _)| way.covers(route));
         let delays = troubles.filter_map(|(_, trouble)| match trouble {
             Trouble::Delay(by) => Some(*by),
-            Trouble::Silence | Trouble::Firewall => None,
+            _ => None,
         });
         delays.max()
     }
 
-    fn is_silent(&self, route: &Route) -> bool {
-        let state = self.0.lock();
-        let silences = state.troubles.iter().filter(|(_, trouble)| {
-            *trouble == Trouble::Silence || (*trouble == Trouble::Firewall && route.is_inbound)
-        });
-        silences.into_iter().any(|(way, _)| way.covers(route))
+    fn is_silent(&self, route: &Route, bytes: usize) -> bool {
+        self.has_trouble(route, Trouble::Silence)
+            || (route.is_inbound && self.has_trouble(route, Trouble::Firewall))
+            || (bytes > SMALL_PACKET_BYTES && self.has_trouble(route, Trouble::LargePackets))
+    }
+
+    fn is_refused(&self, route: &Route) -> bool {
+        route.is_inbound && self.has_trouble(route, Trouble::Refusal)
+    }
+
+    fn has_trouble(&self, route: &Route, wanted: Trouble) -> bool {
+        self.0.lock().troubles.iter().any(|(way, trouble)| *trouble == wanted && way.covers(route))
     }
 
     fn delay(&self) -> Duration {
@@ -290,7 +304,10 @@ impl Connector for Ways {
             // A handshake needs both directions.
             let routes = Route::both(&ways.from, &to);
             for route in &routes {
-                ways.network.await_route(route).await;
+                ways.network.await_route(route, 0).await;
+                if ways.network.is_refused(route) {
+                    return Err(io::ErrorKind::ConnectionRefused.into());
+                }
             }
             ways.network.open(&ways, &to, routes)
         }
@@ -332,8 +349,8 @@ async fn pass(
         if delay > 0 {
             tokio::time::sleep(Duration::from_millis(delay)).await;
         }
-        network.await_route(route).await;
-        if to.write_all(&buffer[..count]).await.is_err() {
+        network.await_route(route, count).await;
+        if network.is_refused(route) || to.write_all(&buffer[..count]).await.is_err() {
             break;
         }
     }

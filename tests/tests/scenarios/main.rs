@@ -2,6 +2,7 @@
 //! (docs/internals/testing.md).
 
 mod backups;
+mod leadership;
 mod links;
 mod partial;
 mod queues;

@@ -70,6 +70,8 @@ fn test_of(by: By) -> &'static str {
         By::Backups => "consistent_backups",
         By::Registry => "registered_schemas",
         By::Queues => "queues_hand_out_work",
+        By::Handovers => "planned_changes",
+        By::Cuts => "cuts_keep",
     }
 }
 
@@ -87,7 +89,9 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::TieredFeatures
         | By::Backups
         | By::Registry
-        | By::Queues => ["--workspace", "scenarios"],
+        | By::Queues
+        | By::Handovers
+        | By::Cuts => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

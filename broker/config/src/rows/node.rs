@@ -29,7 +29,8 @@ section! {
     broker_rack: Option<String> = "broker.rack", null, Check::Any, READ_ONLY;
     /// The interval between a broker's heartbeats to the active controller, in milliseconds.
     broker_heartbeat_interval: Ms<i32> = "broker.heartbeat.interval.ms", "2000", at_least(1), READ_ONLY;
-    /// The time without a heartbeat after which the active controller fences a broker, in milliseconds.
+    /// The time without a heartbeat after which the active controller fences a broker, in milliseconds. It also limits the
+    /// time for which a leader that hands over waits for its successor to catch up.
     broker_session_timeout: Ms<i32> = "broker.session.timeout.ms", "9000", at_least(1), READ_ONLY;
     /// The maximum time that a shutdown waits for requests in progress before it closes their connections, in milliseconds. Logs are always
     /// closed cleanly. Sapwood-specific.

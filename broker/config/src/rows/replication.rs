@@ -6,7 +6,7 @@ use super::reasons::{
 use crate::balance::BalanceMode;
 use crate::check::{Check, at_least};
 use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
-use crate::value::{Count, MinimumMs, Ms, Seconds};
+use crate::value::{Count, MinAcks, MinimumMs, Ms, Seconds};
 
 section! {
     /// Replication between brokers, acknowledgements, and leader elections.
@@ -14,6 +14,10 @@ section! {
 
     /// The minimum number of in-sync replicas for produce requests with `acks=all`. If there are fewer, such requests are rejected.
     min_insync_replicas: i32 = "min.insync.replicas", "1", at_least(1), CLUSTER_WIDE;
+    /// With `all`, the broker answers produce requests with `acks=1` as it answers those with `acks=all`, so their records survive a
+    /// crash or a network failure. With `1`, producers get what they ask for. Requests with `acks=0` get no response, so this does not
+    /// protect them. Sapwood-specific.
+    min_acks: MinAcks = "min.acks", "1", Check::OneOf(MinAcks::TEXTS), CLUSTER_WIDE;
 
     /// The time after which a follower that has not caught up with the leader is removed from the in-sync replicas, in milliseconds.
     replica_lag_time_max: Ms<i64> = "replica.lag.time.max.ms", "30000", at_least(1), READ_ONLY;

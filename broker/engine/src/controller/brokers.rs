@@ -1,9 +1,9 @@
 //! Brokers: registration, heartbeats, fencing and removal.
 //!
 //! ```text
-//!              RegisterBroker                caught up               shuts down
+//!              RegisterBroker                caught up               is told to stop
 //!  (unknown) ────────────────► fenced ──────────────────► active ──────────────────► stopping
-//!                                ▲                          │ silent for a session       │ leads nothing
+//!                                ▲                          │ silent for a session       │ has handed over
 //!                                └──────────────────────────┴────────────────────────────┘
 //! ```
 //!
@@ -19,12 +19,13 @@ use uuid::Uuid;
 
 use super::completion::finish;
 use super::draft::Draft;
+use super::failures::Condition;
 use super::leaders::{ClusterEvent, settle};
 use super::{ApiError, Controller, cordons};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Broker, BrokerChangeRecord, BrokerRecord, Endpoint, Image, RemoveBrokerRecord,
+    Anomaly, Broker, BrokerChangeRecord, BrokerRecord, Endpoint, Image, RemoveBrokerRecord,
 };
 
 /// The registration of a broker's process.
@@ -73,7 +74,9 @@ pub struct Heartbeat {
     pub caught_up: bool,
     /// True if it wants to be fenced.
     pub want_fence: bool,
-    /// True if it wants to shut down and have its leaderships moved.
+    /// True if it is about to stop, so that it should hand over its partitions where it can.
+    pub is_stopping: bool,
+    /// True if it wants to be fenced for good, once those handovers have ended.
     pub want_shut_down: bool,
     /// True if its disks are not writable, so that other replicas should lead.
     pub read_only: bool,
@@ -90,7 +93,7 @@ pub struct HeartbeatReply {
 
 structs! {
     BrokerGone { id, epoch }
-    Heartbeat { id, epoch, caught_up, want_fence, want_shut_down, read_only }
+    Heartbeat { id, epoch, caught_up, want_fence, is_stopping, want_shut_down, read_only }
     HeartbeatReply { fenced, should_shut_down }
     RegisterBroker { id, cluster_id, incarnation, log_dirs, endpoints, rack, fenced }
     UnregisterBroker { id }
@@ -197,10 +200,12 @@ impl Controller {
         if !broker.fenced {
             self.sessions.heard_of(now.instant, heartbeat.id);
         }
-        let stopping = broker.shutting_down || heartbeat.want_shut_down;
+        let stopping = broker.shutting_down || heartbeat.is_stopping || heartbeat.want_shut_down;
         let changes = self.next_status(now, broker, heartbeat, false) != Status::of(broker);
         let is_committed = committed.brokers().get(heartbeat.id) == Some(broker);
-        (!stopping && !changes && is_committed && self.unproven.is_empty())
+        let is_fetched =
+            self.conditions.stalled_followers(broker.id, self.image.brokers()).is_empty();
+        (!stopping && !changes && is_committed && is_fetched && self.unproven.is_empty())
             .then_some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
     }
 
@@ -211,12 +216,13 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<HeartbeatReply, ApiError> {
         let broker = check_epoch(request.id, request.epoch, draft)?;
-        let leads = leads_any(request.id, draft);
-        let next = self.next_status(now, &broker, &request, leads);
+        let has_handed_over = hand_over(&broker, &request, draft);
+        let next = self.next_status(now, &broker, &request, has_handed_over);
         if !next.fenced {
             draft.heard_of(request.id);
         }
         change_status(&broker, next, draft);
+        self.bypass_stalled_fetches(now, request.id, draft);
         let unproven = std::mem::take(&mut self.unproven);
         unproven.into_iter().for_each(|(topic, index)| finish(topic, index, draft));
         if broker.fenced && !next.fenced {
@@ -226,17 +232,19 @@ impl Controller {
             true => self.sessions.forget(request.id),
             false => self.sessions.heard_of(now.instant, request.id),
         }
-        let should_shut_down = request.want_shut_down && !leads_any(request.id, draft);
+        let should_shut_down = request.want_shut_down && next.shutting_down;
         Ok(HeartbeatReply { fenced: next.fenced, should_shut_down })
     }
 
-    fn next_status(&self, now: Now, broker: &Broker, request: &Heartbeat, leads: bool) -> Status {
-        let shutting_down = broker.shutting_down || request.want_shut_down;
-        let fenced = match (shutting_down, broker.fenced) {
-            (true, false) => !leads,
-            (true, true) => true,
-            (false, fenced) => request.want_fence || (fenced && !request.caught_up),
-        };
+    fn next_status(
+        &self,
+        now: Now,
+        broker: &Broker,
+        request: &Heartbeat,
+        has_handed_over: bool,
+    ) -> Status {
+        let shutting_down = broker.shutting_down || has_handed_over;
+        let fenced = shutting_down || request.want_fence || (broker.fenced && !request.caught_up);
         let read_only = request.read_only || self.is_unreachable(now, broker.id, broker.epoch);
         Status { fenced, shutting_down, read_only }
     }
@@ -305,8 +313,40 @@ fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
     settle(ClusterEvent::StatusChanged(broker.id), draft);
 }
 
-fn leads_any(id: NodeId, draft: &Draft) -> bool {
-    draft.image().topics().census().leads_any(id)
+/// Begins the handovers of a broker that is about to stop. Returns whether it wants to shut down,
+/// and has none left.
+fn hand_over(broker: &Broker, request: &Heartbeat, draft: &mut Draft) -> bool {
+    if !request.is_stopping && !request.want_shut_down {
+        return false;
+    }
+    if !broker.may_lead() {
+        return request.want_shut_down;
+    }
+    let stage_of = |broker: &Broker| draft.conditions.stage_of_stop(broker);
+    let is_another_shutting_down = draft
+        .image()
+        .brokers()
+        .active()
+        .any(|other| other.id != broker.id && stage_of(other) == Some(Condition::ShuttingDown));
+    let mut stage = Condition::Stopping;
+    if request.want_shut_down && !is_another_shutting_down {
+        stage = Condition::ShuttingDown;
+    }
+    let is_new_stage = stage_of(broker) < Some(stage);
+    if is_new_stage {
+        draft.conditions.set_stage_of_stop(broker, stage);
+    }
+    // Before the broker goes, look once more for partitions that have gained a successor.
+    let may_go = stage == Condition::ShuttingDown;
+    if is_new_stage || (may_go && !is_handing_over(broker.id, draft)) {
+        settle(ClusterEvent::StatusChanged(broker.id), draft);
+    }
+    may_go && !is_handing_over(broker.id, draft)
+}
+
+fn is_handing_over(id: NodeId, draft: &Draft) -> bool {
+    let mut handovers = draft.image().topics().with_anomaly(Anomaly::HandingOver);
+    handovers.any(|(_, _, partition)| partition.leader == Some(id))
 }
 
 /// Returns whether a broker has none of its previous log dirs.

@@ -5,7 +5,7 @@ use protocol::replication::required_in_sync;
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use super::handovers::{Move, must_wait};
+use super::handovers;
 use crate::metadata::{Anomaly, LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
 /// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
@@ -37,9 +37,14 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     if isr.len() < required_copies(partition, replicas.len()) {
         return;
     }
-    let leaving = partition.leader.filter(|leader| removing.contains(leader));
-    if leaving.is_some_and(|leader| must_wait((topic, index), leader, Move::Reassignment, draft)) {
-        return;
+    let key = (topic, index);
+    if partition.leader.is_some_and(|leader| removing.contains(&leader)) {
+        let best = confirmed.iter().map(|id| **id).min_by_key(|id| draft.condition(*id, key));
+        // The end of the handover brings the reassignment back here.
+        let successor = partition.successor.or(best);
+        if successor.is_some_and(|successor| handovers::begin(key, successor, draft)) {
+            return;
+        }
     }
     let removes_complete = removing.iter().any(|id| is_complete(partition, *id));
     if removes_complete && !confirmed.iter().any(|id| draft.is_live(**id)) {

@@ -7,7 +7,6 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::is_complete;
 use super::failures::{Condition, Conditions, Key};
-use super::handovers::Handovers;
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -20,29 +19,25 @@ pub(super) struct Draft {
     live: BTreeSet<NodeId>,
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
-    pub(super) handovers: Handovers,
 }
 
 impl Draft {
     /// `local` is the broker in the controller's own process.
     pub(super) fn new(image: &Image, rules: Arc<dyn ConfigRules>, local: Option<NodeId>) -> Self {
-        let (live, unproven) = (local.into_iter().collect(), BTreeSet::new());
-        let (records, conditions, handovers) = Default::default();
-        Self { image: image.clone(), records, rules, live, unproven, conditions, handovers }
+        Self {
+            image: image.clone(),
+            records: Vec::new(),
+            rules,
+            live: local.into_iter().collect(),
+            unproven: BTreeSet::new(),
+            conditions: Conditions::default(),
+        }
     }
 
     /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
     pub(super) fn condition(&self, id: NodeId, key: Key) -> Option<Condition> {
         let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
-        let stopping = self.handovers.gives_up(broker, key).then_some(Condition::Stopping);
-        Some(self.conditions.of(broker, key)).max(stopping)
-    }
-
-    /// Returns whether this leader's disks are full, but its followers may still lack some of its records.
-    pub(super) fn is_draining(&self, id: NodeId, key: Key) -> bool {
-        let reported =
-            self.image.brokers().get(id).and_then(|it| self.conditions.reported(it, key));
-        self.condition(id, key) == Some(Condition::Full) && reported.is_none()
+        Some(self.conditions.of(broker, key))
     }
 
     /// Returns whether a replica is able to lead.
@@ -127,7 +122,8 @@ impl Draft {
     }
 }
 
-/// Panics if the record reuses producer ids or a broker epoch, or undoes the switch of a link.
+/// Panics if the record reuses producer ids or a broker epoch, undoes the switch of a link, or names
+/// a successor that is not a follower.
 fn check_record(record: &Record, image: &Image) {
     match record {
         Record::ProducerIds(ids) => {
@@ -135,6 +131,16 @@ fn check_record(record: &Record, image: &Image) {
         }
         Record::Broker(broker) => {
             assert!(broker.epoch > image.brokers().last_epoch(), "reused epoch: {broker:?}");
+        }
+        Record::Handover(handover) => {
+            let Some(successor) = handover.successor else { return };
+            let topic = image.topics().by_id(handover.topic_id);
+            let partition = topic.and_then(|topic| topic.partition(handover.partition));
+            let is_follower = partition.is_some_and(|partition| {
+                partition.replicas.contains(&successor)
+                    && partition.leader.is_some_and(|leader| leader != successor)
+            });
+            assert!(is_follower, "the successor is not a follower: {handover:?}");
         }
         Record::LinkedTopic(linked) => {
             let Some(was) = image.links().topic(linked.topic_id) else { return };

@@ -7,12 +7,15 @@ use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
 use super::failures::{Condition, Key};
-use super::handovers::{Move, must_wait};
+use super::handovers;
 use super::leaders::Settled;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
 use crate::metadata::{Anomaly, LeaderChange, Partition, Topic};
+
+/// The number of balancing intervals for which a broker is passed over after it could not replicate.
+const SUSPENDED_INTERVALS: u32 = 12;
 
 /// A request to elect the preferred leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,8 +97,20 @@ impl Controller {
             return;
         }
         let image = draft.image().clone();
-        for (topic, index, _) in image.topics().with_anomaly(Anomaly::NotPreferred) {
-            prefer((topic.id, index), draft);
+        self.unbalanced_until.retain(|_, until| *until > now);
+        for (topic, index, partition) in image.topics().with_anomaly(Anomaly::NotPreferred) {
+            if !self.unbalanced_until.contains_key(&partition.replicas[0]) {
+                prefer((topic.id, index), draft);
+            }
+        }
+    }
+
+    /// Keeps balancing from returning leaderships to a broker that its followers could not fetch from.
+    /// Nothing shows that the fault has ended until it leads again, and each try may cost records.
+    pub(super) fn suspend_balancing_to(&mut self, id: NodeId, now: Instant) {
+        if let Some(interval) = self.options.balance_interval {
+            let pause = interval.saturating_mul(SUSPENDED_INTERVALS);
+            self.unbalanced_until.insert(id, now.after(pause));
         }
     }
 
@@ -107,14 +122,14 @@ impl Controller {
 }
 
 impl Election {
-    /// Returns whether the election waits for share groups. The controller completes it later.
+    /// Returns whether the election waits for the leader to hand over. The controller completes it later.
     pub fn is_pending(&self) -> bool {
         self.outcome.as_ref().is_err_and(|why| why.code == ErrorCode::RequestTimedOut)
     }
 }
 
 /// Elects the preferred leader of a partition, if that is possible.
-pub(super) fn prefer((topic, index): Key, draft: &mut Draft) {
+fn prefer((topic, index): Key, draft: &mut Draft) {
     if let Some((_, partition)) = draft.partition(topic, index)
         && let Ok(settled) = elect_preferred(&partition, (topic, index), draft)
     {
@@ -172,26 +187,23 @@ fn elect_preferred(
         let message = "the preferred replica is already the leader";
         return Err(ApiError::new(ErrorCode::ElectionNotNeeded, message));
     }
-    let is_draining = partition.leader.is_some_and(|leader| draft.is_draining(leader, key));
-    let able = |id| !is_draining && draft.condition(id, key) == Some(Condition::Healthy);
-    let may = preferred.filter(|id| partition.isr.contains(id) && able(*id));
-    let waits = |leader| must_wait(key, leader, Move::Election, draft);
-    if may.and(partition.leader).is_some_and(waits) {
-        let message = "the election is pending: it waits until share groups have finished the records that they hold, for group.share.handover.timeout.ms at most";
+    let is_able = |id: &NodeId| {
+        partition.isr.contains(id) && draft.condition(*id, key) == Some(Condition::Healthy)
+    };
+    let Some(preferred) = preferred.filter(is_able) else {
+        let message = "the preferred replica is not alive or not in sync";
+        return Err(ApiError::new(ErrorCode::PreferredLeaderNotAvailable, message));
+    };
+    if handovers::begin(key, preferred, draft) {
+        let message = "the election is pending: it waits until the preferred replica has caught up, and until share groups have finished the records that they hold, for group.share.handover.timeout.ms at most";
         return Err(ApiError::new(ErrorCode::RequestTimedOut, message));
     }
-    match may {
-        Some(_) => Ok(Settled {
-            isr: partition.isr.clone(),
-            leader: may,
-            eligible: partition.eligible.clone(),
-            new_leadership: true,
-        }),
-        None => Err(ApiError::new(
-            ErrorCode::PreferredLeaderNotAvailable,
-            "the preferred replica is not alive or not in sync",
-        )),
-    }
+    Ok(Settled {
+        isr: partition.isr.clone(),
+        leader: Some(preferred),
+        eligible: partition.eligible.clone(),
+        new_leadership: true,
+    })
 }
 
 /// Elects a live replica of the ISR if there is one, or else the first live one in `ranked`.

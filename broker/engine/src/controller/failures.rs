@@ -12,8 +12,8 @@ use super::draft::Draft;
 use super::leaders::{ClusterEvent, settle_each};
 use super::{ApiError, Controller, brokers};
 use crate::machine::{Instant, Now};
-use crate::metadata::Broker;
 use crate::metadata::codec::{enums, structs};
+use crate::metadata::{Broker, Brokers};
 
 /// A partition, by the id of its topic.
 pub(super) type Key = (TopicId, PartitionIndex);
@@ -23,10 +23,12 @@ pub(super) type Key = (TopicId, PartitionIndex);
 pub enum Condition {
     /// It can lead and follow.
     Healthy,
-    /// Its broker only waits for share groups in other partitions before it stops.
+    /// Its broker is about to stop. It may still wait for share groups.
     Stopping,
-    /// Its disk has room only for the internal topics. It serves readers, and deletes records. A leader reports this only once its
-    /// followers have all of its records, because its successor would discard the rest.
+    /// Its broker stops as soon as it has handed over. Only one broker at a time has this condition,
+    /// so that two which stop together do not hand over to each other.
+    ShuttingDown,
+    /// Its disk has room only for the internal topics. It serves readers, and deletes records.
     Full,
     /// Most other brokers cannot connect to its broker. Clients perhaps can.
     Unreachable,
@@ -45,6 +47,8 @@ pub struct ReplicaConditions {
     pub epoch: i64,
     /// The partitions. Deleted ones are ignored.
     pub partitions: Vec<((TopicId, PartitionIndex), Condition)>,
+    /// The leaders that have not answered its fetches for a while, with their broker epochs.
+    pub stalled_leaders: Vec<(NodeId, i64)>,
 }
 
 /// A report that some of a broker's replicas lack records: a disk was replaced or restored from a backup, or files are missing or
@@ -60,7 +64,7 @@ pub struct ReplicasLost {
 }
 
 structs! {
-    ReplicaConditions { id, epoch, partitions }
+    ReplicaConditions { id, epoch, partitions, stalled_leaders }
     ReplicasLost { id, epoch, partitions }
 }
 
@@ -72,6 +76,7 @@ enums! {
         3 => InDoubt,
         4 => Failed,
         5 => Stopping,
+        6 => ShuttingDown,
     }
 }
 
@@ -80,6 +85,8 @@ enums! {
 pub(super) struct Conditions {
     reports: BTreeMap<NodeId, Arc<Report>>,
     pub(super) unreachable: BTreeSet<NodeId>,
+    /// The brokers that are about to stop, each with its epoch and its stage.
+    stopping: BTreeMap<NodeId, (i64, Condition)>,
 }
 
 #[derive(Debug)]
@@ -87,19 +94,43 @@ struct Report {
     epoch: i64,
     expiry: Instant,
     partitions: BTreeMap<Key, Condition>,
+    stalled_leaders: Vec<(NodeId, i64)>,
 }
 
 impl Conditions {
     pub(super) fn of(&self, broker: &Broker, key: Key) -> Condition {
         let of_broker = match broker.read_only {
-            false => Condition::Healthy,
+            false => self.stage_of_stop(broker).unwrap_or(Condition::Healthy),
             true if self.unreachable.contains(&broker.id) => Condition::Unreachable,
             true => Condition::Full,
         };
         self.reported(broker, key).map_or(of_broker, |reported| of_broker.max(reported))
     }
 
-    pub(super) fn reported(&self, broker: &Broker, key: Key) -> Option<Condition> {
+    /// Returns [`Condition::Stopping`] or [`Condition::ShuttingDown`] for a broker that is about to stop.
+    pub(super) fn stage_of_stop(&self, broker: &Broker) -> Option<Condition> {
+        let (epoch, stage) = self.stopping.get(&broker.id)?;
+        (*epoch == broker.epoch).then_some(*stage)
+    }
+
+    pub(super) fn set_stage_of_stop(&mut self, broker: &Broker, stage: Condition) {
+        self.stopping.insert(broker.id, (broker.epoch, stage));
+    }
+
+    /// Returns the brokers whose fetches from this one have stalled.
+    pub(super) fn stalled_followers(&self, leader: NodeId, brokers: &Brokers) -> Vec<NodeId> {
+        let Some(leader) = brokers.get(leader) else { return Vec::new() };
+        let mut followers = Vec::new();
+        for (id, report) in &self.reports {
+            let is_current = brokers.get(*id).is_some_and(|broker| broker.epoch == report.epoch);
+            if is_current && report.stalled_leaders.contains(&(leader.id, leader.epoch)) {
+                followers.push(*id);
+            }
+        }
+        followers
+    }
+
+    fn reported(&self, broker: &Broker, key: Key) -> Option<Condition> {
         let report = self.reports.get(&broker.id).filter(|report| report.epoch == broker.epoch)?;
         report.partitions.get(&key).copied()
     }
@@ -117,11 +148,13 @@ impl Controller {
         request: ReplicaConditions,
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
-        let ReplicaConditions { id, epoch, partitions } = request;
+        let ReplicaConditions { id, epoch, partitions, stalled_leaders } = request;
         brokers::check_epoch(id, epoch, draft)?;
         let expiry = now.instant.after(2 * self.options.session_timeout);
-        let report = Report { epoch, expiry, partitions: partitions.into_iter().collect() };
-        replace_report(id, Some(report).filter(|it| !it.partitions.is_empty()), draft);
+        let is_empty = partitions.is_empty() && stalled_leaders.is_empty();
+        let partitions = partitions.into_iter().collect();
+        let report = Report { epoch, expiry, partitions, stalled_leaders };
+        replace_report(id, (!is_empty).then_some(report), draft);
         Ok(())
     }
 

@@ -7,7 +7,8 @@
 //! After any change to the brokers, a partition
 //!
 //! 1. is led by the ISR member in the best [`Condition`], preferably by its current leader. An [eligible](super::eligible) replica leads
-//!    if no member can, or if followers cannot reach any. It does not replace a full leader, whose `acks=1` records it would discard;
+//!    if no member can, or if followers cannot reach any. It does not replace a full leader, whose `acks=1` records it would discard.
+//!    A leader that still works is not replaced at once, but asked to [hand over](super::handovers);
 //! 2. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or would hold up the leader;
 //! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
 //!    lost records that had already been fetched but were not on disk yet. The new epoch lets consumers and followers detect
@@ -15,12 +16,13 @@
 
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::{self, without};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::failures::{Condition, Key};
+use super::handovers;
 use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord, Topic};
 
 /// Returns the brokers whose disks are writable, or all of them if none is.
@@ -83,13 +85,50 @@ pub(super) fn settle_each(
 
 fn settle_one(topic: &Topic, index: PartitionIndex, event: ClusterEvent, draft: &mut Draft) {
     let Some(partition) = topic.partition(index) else { return };
-    if let Some(change) = settled(topic, index, event, draft) {
-        draft.add(change.record(topic.id, index, partition));
+    let is_concerned = event.broker().is_none_or(|id| partition.replicas.contains(&id));
+    if is_concerned {
+        if let Some(change) = settled(topic, index, event, draft) {
+            draft.add(change.record(topic.id, index, partition));
+        }
+        review_successor((topic.id, index), draft);
     }
     // A reassignment may have been waiting for this replica to come back.
     if !partition.reassignment.is_none() {
         completion::finish(topic.id, index, draft);
     }
+}
+
+/// Begins a handover if a replica is in a better condition than the leader. Cancels one that has
+/// lost its purpose.
+pub(super) fn review_successor(key: Key, draft: &mut Draft) {
+    let Some((topic, partition)) = draft.partition(key.0, key.1) else { return };
+    let mut successor = None;
+    if handovers::is_needed(&topic, key, &partition, draft) {
+        successor = better_replica(key, &partition, draft)
+            .or_else(|| handovers::planned_successor(key, &partition, draft));
+    }
+    handovers::set_successor(key, successor, draft);
+}
+
+/// Returns the best complete replica, if its condition is better than the leader's.
+fn better_replica(key: Key, partition: &Partition, draft: &Draft) -> Option<NodeId> {
+    let own = draft.condition(partition.leader?, key)?;
+    if own == Condition::Healthy {
+        return None;
+    }
+    let best_of = |candidates: &[NodeId]| {
+        let is_better = |id: &NodeId| {
+            candidates.contains(id) && draft.condition(*id, key).is_some_and(|it| it < own)
+        };
+        let better = partition.replicas.iter().copied().filter(is_better);
+        better.min_by_key(|id| draft.condition(*id, key))
+    };
+    let in_sync = best_of(&partition.isr);
+    if in_sync.is_none() && own == Condition::ShuttingDown {
+        // An eligible replica would be elected next, so let it catch up first.
+        return best_of(&partition.eligible);
+    }
+    in_sync
 }
 
 /// The state of a partition after an event.
@@ -104,6 +143,22 @@ pub(super) struct Settled {
 }
 
 impl Settled {
+    /// Returns the state in which `leader` leads with this ISR. It may be the current leader.
+    pub(super) fn elected(
+        topic: &TopicName,
+        was: &Partition,
+        leader: NodeId,
+        isr: &[NodeId],
+        draft: &Draft,
+    ) -> Self {
+        Self {
+            isr: isr.into(),
+            leader: Some(leader),
+            eligible: eligible(topic, was, Next::with_isr(was, isr), draft),
+            new_leadership: was.leader != Some(leader),
+        }
+    }
+
     /// Returns the record that applies this state to `partition`.
     pub(super) fn record(
         self,
@@ -127,10 +182,9 @@ fn settled(
     event: ClusterEvent,
     draft: &Draft,
 ) -> Option<Settled> {
-    let (partition, key, concerned) = (topic.partition(index)?, (topic.id, index), event.broker());
-    if concerned.is_some_and(|id| !partition.replicas.contains(&id)) {
-        return None;
-    }
+    let partition = topic.partition(index)?;
+    let key = (topic.id, index);
+    let concerned = event.broker();
     let lost = concerned.filter(|_| matches!(event, ClusterEvent::Emptied(_)));
     let condition = |id| draft.condition(id, key);
     let best = |those: &[NodeId]| {
@@ -141,8 +195,10 @@ fn settled(
     };
     let is_unreachable = |id| condition(id) == Some(Condition::Unreachable);
     let mut isr = without(&partition.isr, lost.as_slice());
-    let draining = partition.leader.filter(|id| isr.contains(id) && draft.is_draining(*id, key));
-    let mut leader = draining.or_else(|| best(&isr));
+    // A leader that has to hand over stays until it is ready.
+    let stays =
+        |id: &NodeId| isr.contains(id) && handovers::is_needed(&topic.name, key, partition, draft);
+    let mut leader = partition.leader.filter(stays).or_else(|| best(&isr));
     if let Some(other) = best(&partition.eligible)
         && leader.is_none_or(|leader| is_unreachable(leader) && !is_unreachable(other))
     {

@@ -15,7 +15,7 @@
 //!
 //! The time of each broker's last heartbeat ([`sessions`]) is kept only in memory. A new active controller therefore gives every
 //! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
-//! heartbeat are soft state too: a new controller rechecks all of them. So are the moves that wait for share groups (`handovers`).
+//! heartbeat are soft state too: a new controller rechecks all of them.
 //!
 //! # Not in this module
 //!
@@ -53,11 +53,12 @@ mod remote;
 mod request;
 mod schemas;
 pub mod sessions;
+mod stalled_fetches;
 mod submit_error;
 mod tokens;
 mod topics;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -81,7 +82,7 @@ pub use deletions::{
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{Bootstrap, FeatureUpdate, UpdateFeatures, has_foreign_state_topic};
-pub use handovers::QueuesAtWork;
+pub use handovers::{CompleteHandovers, SealedPartition};
 pub use link_copies::{
     CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,
 };
@@ -170,11 +171,12 @@ pub struct Controller {
     unreachable: reachability::Reports,
     cordons: cordons::Reports,
     conditions: failures::Conditions,
-    handovers: handovers::Handovers,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
     balance_at: Option<Instant>,
+    /// The brokers to which balancing returns no leaderships, each until this time.
+    unbalanced_until: BTreeMap<NodeId, Instant>,
 }
 
 /// An input to the controller.
@@ -200,19 +202,17 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
-        let (unreachable, cordons, conditions, handovers, unproven, balance_at) =
-            Default::default();
         Self {
             options,
             rules,
             image,
             sessions,
-            unreachable,
-            cordons,
-            conditions,
-            handovers,
-            unproven,
-            balance_at,
+            unreachable: reachability::Reports::default(),
+            cordons: cordons::Reports::default(),
+            conditions: failures::Conditions::default(),
+            unproven: BTreeSet::new(),
+            balance_at: None,
+            unbalanced_until: BTreeMap::new(),
         }
     }
 
@@ -244,9 +244,7 @@ impl Machine for Controller {
         let mut draft = Draft::new(&self.image, Arc::clone(&self.rules), self.options.local);
         draft.conditions = std::mem::take(&mut self.conditions);
         draft.conditions.unreachable = self.unreachable_brokers(now);
-        draft.handovers = std::mem::take(&mut self.handovers);
         if self.sessions.begin(now.instant, self.image.brokers()) {
-            self.await_queues(now, &mut draft);
             settle(ClusterEvent::TakenOver, &mut draft);
         }
         let answer = match input {
@@ -256,15 +254,12 @@ impl Machine for Controller {
             Input::Tick => {
                 self.fence_expired_brokers(now, &mut draft);
                 failures::expire_reports(now, &mut draft);
-                handovers::expire_reports(now, &mut draft);
                 self.balance_leaders(now.instant, &mut draft);
                 self.forget_expired_tokens(now, &mut draft);
                 None
             }
         };
         self.schedule_balancing(now.instant, &draft);
-        handovers::announce(&mut draft);
-        self.handovers = std::mem::take(&mut draft.handovers);
         self.conditions = std::mem::take(&mut draft.conditions);
         let (records, unproven) = draft.into_parts();
         self.unproven.extend(unproven);
@@ -278,8 +273,8 @@ impl Machine for Controller {
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        let reports = [self.conditions.first_expiry(), self.handovers.first_expiry()];
-        [self.sessions.first_expiry(), self.balance_at].into_iter().chain(reports).flatten().min()
+        let times = [self.sessions.first_expiry(), self.balance_at, self.conditions.first_expiry()];
+        times.into_iter().flatten().min()
     }
 }
 

@@ -8,6 +8,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
+use super::leaders::review_successor;
 use super::topics;
 use super::{ApiError, Controller, Duplicates, assignment, completion, cordons, placement};
 use crate::metadata::codec::structs;
@@ -220,6 +221,7 @@ fn alter_one(
     draft.add(record);
     // The joining replicas have just fetched from the leader, so they are alive.
     change.joining.iter().for_each(|(id, _)| draft.heard_of(*id));
+    review_successor((change.topic_id, change.partition), draft);
     completion::finish(change.topic_id, change.partition, draft);
     Ok(state)
 }
@@ -276,9 +278,15 @@ fn check_proposed(
     // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
     let is_own = draft.image().is_own_topic(topic);
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
+        let brokers = draft.image().brokers();
+        let is_stalled = |leader| draft.conditions.stalled_followers(leader, brokers).contains(id);
+        if partition.leader.is_some_and(is_stalled) {
+            let message = format!("broker {id} cannot join the ISR: its fetches have stalled");
+            return Err(ApiError::new(ErrorCode::IneligibleReplica, message));
+        }
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
-        draft.image().brokers().check_in_sync(*id, Some(epoch), is_own).map_err(|why| {
+        brokers.check_in_sync(*id, Some(epoch), is_own).map_err(|why| {
             let message = format!("broker {id} cannot join the ISR: it {why}");
             ApiError::new(ErrorCode::IneligibleReplica, message)
         })?;

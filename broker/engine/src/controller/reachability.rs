@@ -50,6 +50,13 @@ impl Controller {
         confirmed.map(|(id, _)| id).collect()
     }
 
+    /// Returns whether one broker has recently failed to connect to another.
+    pub(super) fn cannot_connect(&self, now: Now, from: NodeId, to: NodeId) -> bool {
+        let Some((report, expiry)) = self.unreachable.get(&from) else { return false };
+        let Some(to) = self.image.brokers().get(to) else { return false };
+        now.instant < *expiry && report.brokers.contains(&(to.id, to.epoch))
+    }
+
     /// Returns whether a majority of the other active brokers cannot connect to this broker.
     pub(super) fn is_unreachable(&self, now: Now, id: NodeId, epoch: i64) -> bool {
         let others = || self.image.brokers().active().filter(|other| other.id != id);

@@ -26,7 +26,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicName};
 use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use super::handovers::{Move, must_wait};
+use super::leaders::review_successor;
 use super::topics;
 use super::{ApiError, Controller, Duplicates, assignment, cordons};
 use crate::metadata::codec::structs;
@@ -217,8 +217,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let (adding, isr) = (without(&replicas, &settled), &partition.isr);
     let reassignment = Reassignment { adding: adding.into(), removing: removing.into() };
     let leader = next_leadership(partition, &replicas, isr, draft);
-    // A leader keeps the locks of share groups through one new epoch, but not through two at once.
-    let bumped = partition.leader.filter(|_| leader.is_some() && !reassignment.removing.is_empty());
+    let has_new_epoch = leader.is_some() && !reassignment.removing.is_empty();
     let next = Next { isr, replicas: &replicas, adding: reassignment.adding.len() };
     let eligible = Some(eligible(name, partition, next, draft));
     draft.add(PartitionChangeRecord {
@@ -228,7 +227,12 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
         reassignment,
         ..partition.next_change(topic, index)
     });
-    if !bumped.is_some_and(|leader| must_wait((topic, index), leader, Move::Reassignment, draft)) {
+    // The reassignment that a handover was for may be gone.
+    review_successor((topic, index), draft);
+    if has_new_epoch {
+        // A leader keeps the locks of share groups through one new epoch, but not through two at once.
+        draft.postpone(topic, index);
+    } else {
         finish(topic, index, draft);
     }
     Ok(())

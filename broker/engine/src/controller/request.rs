@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use protocol::ids::{PartitionIndex, TopicId};
-
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
     AlterReassignments, ApiError, BalanceReplicas, Bootstrap, BrokerCordoned, BrokerGone,
@@ -12,8 +10,10 @@ use super::{
     IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker, ReplicaConditions,
     ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
-use super::{BeginBackup, ClaimBackups, QueuesAtWork, UpdateRemoteLogs};
-use super::{Controller, Draft, completion, deletions, eligible, link_copies, links, remote};
+use super::{BeginBackup, ClaimBackups, CompleteHandovers, UpdateRemoteLogs};
+use super::{
+    Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
+};
 use super::{
     CopiedTopics, CopyItems, CopyTopics, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
     RestoreTopic, SettleTopics, TrashTopics,
@@ -122,8 +122,8 @@ numbered! {
     43: BeginBackup => Result<u64, ApiError>;
     /// An operator claims the backups of a cluster that is gone.
     44: ClaimBackups => Result<(), ApiError>;
-    /// A broker serves share groups. The reply lists its partitions that wait for another leader.
-    45: QueuesAtWork => Result<Vec<(TopicId, PartitionIndex)>, ApiError>;
+    /// A leader is ready for its successors to take over.
+    46: CompleteHandovers => Result<(), ApiError>;
 }
 
 impl Request {
@@ -146,7 +146,7 @@ impl Request {
             | Self::BrokerCordoned(_)
             | Self::ReplicaConditions(_)
             | Self::ReplicasLost(_)
-            | Self::QueuesAtWork(_)
+            | Self::CompleteHandovers(_)
             | Self::UncleanElections(_)
             | Self::AlterPartition(_)
             | Self::ElectLeaders(_)
@@ -218,7 +218,7 @@ impl Controller {
             BrokerCordoned(request) => self.note_cordoned(request),
             BalanceReplicas(request) => self.balance(request, draft),
             ReplicaConditions(request) => self.note_conditions(now, request, draft),
-            QueuesAtWork(request) => self.note_queues(now, request, draft),
+            CompleteHandovers(request) => handovers::complete(&request, draft),
             ReplicasLost(lost) => self.replicas_lost(&lost, draft),
             UncleanElections(request) => self.elect_unclean(request, draft),
             AllocateProducerIds(request) => self.allocate_producer_ids(request, draft),

@@ -17,6 +17,7 @@
 //! | Active, not acknowledged yet | COORDINATOR_LOAD_IN_PROGRESS | handled |
 //! | Active, for a transaction that may have ended since it was verified | COORDINATOR_LOAD_IN_PROGRESS | |
 //! | Active | from the machine | handled |
+//! | Pending, without a [lease](crate::partition::Lease) | NOT_COORDINATOR | dropped: the next machine gets them again |
 //! | Gone | NOT_COORDINATOR | dropped |
 //!
 //! Every request is answered once, whatever happens: when a machine is dropped, its waiting requests get an error.
@@ -49,6 +50,8 @@ pub struct CoordinatorTerm<M: PartitionMachine> {
     generations: u64,
     /// The number of machines that were loaded in this term.
     loads: u64,
+    /// False while another broker may have taken over.
+    has_lease: bool,
     watch: Option<Arc<dyn DiskWatch>>,
 }
 
@@ -84,7 +87,16 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Creates the coordinator of `partition`, which this broker now leads in `epoch`.
     pub fn new(partition: TopicPartition, epoch: LeaderEpoch, config: M::Config) -> Self {
         let stage = Stage::Pending(Instant::default());
-        Self { partition, epoch, config, stage, generations: 0, loads: 0, watch: None }
+        Self {
+            partition,
+            epoch,
+            config,
+            stage,
+            generations: 0,
+            loads: 0,
+            has_lease: true,
+            watch: None,
+        }
     }
 
     /// Lets `watch` see each append.
@@ -128,6 +140,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             }
         }
         match &self.stage {
+            Stage::Pending(_) if !self.has_lease => Next::Wait(None),
             Stage::Pending(until) if *until <= now.instant => {
                 self.stage = Stage::Loading(now.instant);
                 Next::Load(Box::new(Loader::new(self.config.clone(), partition)))
@@ -174,6 +187,19 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
                 Stage::Gone
             }
         };
+    }
+
+    /// Suspends the coordinator while another broker may have taken over. Waiting clients are told
+    /// to look it up again.
+    ///
+    /// The machine is dropped, because its timers would expire the members that are being sent away.
+    /// If the lease returns, it is loaded again, as after a change of leader.
+    pub fn set_lease(&mut self, has_lease: bool, released: &mut Vec<M::Output>) {
+        self.has_lease = has_lease;
+        if !has_lease && matches!(self.stage, Stage::Loading(_) | Stage::Active(_)) {
+            let pending = Stage::Pending(Instant::default());
+            self.leave_stage(pending, ErrorCode::NotCoordinator, released);
+        }
     }
 
     /// Resigns as coordinator. Waiting clients are told to look up the new one.
@@ -259,6 +285,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             partition.is_some_and(|held| held.may_have_ended_since(since, producer.id))
         });
         match &self.stage {
+            _ if !self.has_lease => Some(ErrorCode::NotCoordinator),
             // The client retries, and then the transaction's coordinator is asked again.
             Stage::Active(_) if may_have_ended => Some(ErrorCode::CoordinatorLoadInProgress),
             Stage::Active(active) if active.loaded_end.is_none() || !is_request => None,

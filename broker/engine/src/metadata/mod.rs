@@ -55,8 +55,8 @@ pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use reassignment::Reassignment;
 pub use record::{
     AclRecord, BackupRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord,
-    ConfigRecord, DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord,
-    LinkedItemRecord, LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord,
+    ConfigRecord, DelegationTokenRecord, Endpoint, FeatureRecord, HandoverRecord, LeaderChange,
+    LinkRecord, LinkedItemRecord, LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord,
     PartitionRecord, ProducerIdsRecord, PurgedTopicRecord, QuotaRecord, Record, RemoteLogRecord,
     RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord,
     ScramCredentialRecord, TopicRecord, TrashStateRecord, TrashTopicRecord,

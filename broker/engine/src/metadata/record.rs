@@ -364,6 +364,18 @@ records! {
         /// The time at which it began.
         time: TimestampMs,
     }
+
+    /// The beginning or the cancellation of a planned change of leader. A change of leader ends it.
+    Handover(HandoverRecord) = 28, since [30] {
+        /// The topic, which exists.
+        topic_id: TopicId,
+        /// The partition, which has a leader.
+        partition: PartitionIndex,
+        /// The new partition epoch: one higher than before, except in a snapshot.
+        partition_epoch: i32,
+        /// The follower that is to take over; `None` cancels the handover.
+        successor: Option<NodeId>,
+    }
 }
 
 impl PartitionRecord {

@@ -174,6 +174,20 @@ fn the_encoding_of_remote_records_is_stable() {
 }
 
 #[test]
+fn the_encoding_of_a_handover_is_stable() {
+    let record = Record::Handover(HandoverRecord {
+        topic_id: id(1),
+        partition: PartitionIndex(2),
+        partition_epoch: 3,
+        successor: Some(NodeId(4)),
+    });
+    let golden = "1f1c00 00000000000000000000000000000001 00000002 00000003 01 00000004";
+    let bytes = encoded(std::slice::from_ref(&record));
+    assert_eq!(hex(&bytes), golden.replace(' ', ""));
+    assert_eq!(framing::decode(&bytes), Ok(vec![record]));
+}
+
+#[test]
 fn records_of_a_newer_release_are_rejected_by_name() {
     let unknown_kind = [3, 200, 0, 1];
     assert_eq!(

@@ -61,6 +61,8 @@ pub struct Leader {
     /// The highest offset that was acknowledged. A follower's progress can go backwards, for example if it loses its disk.
     pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
+    /// True if it refuses records until the partition epoch changes ([`super::handover`]).
+    pub(super) is_sealed: bool,
 }
 
 impl Leader {
@@ -81,6 +83,7 @@ impl Leader {
             eligible_start,
             acknowledged: Offset::ZERO,
             replicas,
+            is_sealed: false,
         }
     }
 
@@ -98,6 +101,7 @@ impl Leader {
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
             self.eligible_start = self.lowest_start(Offset(i64::MAX));
             (self.settled, self.eligible) = (settled, eligible);
+            self.is_sealed = false;
             self.replicas.decided(assigned, in_sync, partition_epoch, now);
         }
     }
@@ -156,7 +160,12 @@ impl Leader {
 
     /// Returns whether another replica could be elected if the controller fenced this broker.
     pub fn can_be_replaced(&self) -> bool {
-        !self.eligible.is_empty() || self.replicas.in_sync().len() > 1
+        self.possible_successors().next().is_some()
+    }
+
+    /// Returns the replicas that could be elected instead of this broker.
+    pub(super) fn possible_successors(&self) -> impl Iterator<Item = NodeId> {
+        self.replicas.in_sync_followers().chain(self.eligible.iter().copied())
     }
 
     /// Returns whether the high watermark is stalled until other replicas are in sync.

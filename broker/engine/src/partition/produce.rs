@@ -16,7 +16,7 @@
 //! |---|---|
 //! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or too few will remain once the silent ones have left the ISR. Later batches of the same producer get this error too |
 //! | NOT_ENOUGH_REPLICAS_AFTER_APPEND | all in-sync replicas have the records, but there are too few of them now |
-//! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Also returned, without an append, if replicas and controllers are silent, so that the leadership may have ended |
+//! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Also returned, without an append, while the partition is [sealed](Partition::seal) |
 //! | REQUEST_TIMED_OUT | the replicas did not copy or sync the records in time. If only this broker's own disk is slow, the response waits: the records are in the log, and a retry would duplicate them |
 
 use protocol::ErrorCode;
@@ -139,10 +139,10 @@ impl<W: Waiter> Partition<W> {
     /// Returns the leader epoch if records may be appended now.
     fn may_append(&self, all: Option<&AllReplicas<W>>) -> Result<LeaderEpoch, ProduceError> {
         let leader = self.leader().map_err(AppendError::NotLeader)?;
+        if leader.is_sealed {
+            return Err(AppendError::NotLeader(ErrorCode::NotLeaderOrFollower).into());
+        }
         match all {
-            Some(all) if all.silence.is_cut_off && leader.can_be_replaced() => {
-                Err(AppendError::NotLeader(ErrorCode::NotLeaderOrFollower).into())
-            }
             Some(all) if !leader.can_acknowledge(all.min_insync_replicas, &all.silence) => {
                 Err(ProduceError::NotEnoughReplicas)
             }

@@ -122,6 +122,11 @@ impl Replicas {
         &self.in_sync
     }
 
+    /// Returns that ISR without the leader.
+    pub(super) fn in_sync_followers(&self) -> impl Iterator<Item = NodeId> {
+        self.in_sync.iter().copied().filter(|id| *id != self.me)
+    }
+
     /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that are not silent in the current
     /// ISR and in the proposed ISR, and returns the smaller count.
     pub fn responsive_in_sync(&self, silence: &Silence) -> usize {
@@ -356,8 +361,6 @@ pub struct Silence {
     pub replicas: Vec<NodeId>,
     /// True if no controller responds. Silent replicas then stay in the ISR.
     pub controllers: bool,
-    /// True if all nodes have been silent for so long that other brokers may have taken over this broker's partitions.
-    pub is_cut_off: bool,
     /// The start of the silence. A replica that was heard from after this time does not count as silent.
     pub began: Instant,
 }

@@ -135,6 +135,7 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         | Record::Broker(_)
         | Record::BrokerChange(_)
         | Record::BrokerEpochs(_)
+        | Record::Handover(_)
         | Record::RemoteLog(_)
         | Record::Backup(_) => None,
         // A snapshot has no changes.

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use platform::SharedMutex;
 use protocol::extension::{ClientActivity, ClientError, ClientName, TopicActivity};
 use protocol::ids::{TopicId, TopicName};
-use protocol::{ApiKey, ErrorCode};
+use protocol::{Acks, ApiKey, ErrorCode};
 
 use super::allowance;
 use super::usage::{Pauses, RecentRate};
@@ -29,6 +29,8 @@ const TOPICS_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 128;
 /// The time for which a client without connections stays in the list, if there is room.
 const KEPT_FOR: Duration = Duration::from_secs(600);
+/// The time before a client's last write within which its other writes count for its `acks`.
+const ACKS_WINDOW: Duration = Duration::from_secs(60);
 /// The name of the shared entries.
 pub(super) const OTHERS: &str = "(others)";
 
@@ -60,6 +62,8 @@ struct Counts {
     since: Instant,
     last_request: Instant,
     last_write: Option<Instant>,
+    /// The weakest `acks` of its recent writes, and the time of the last such write.
+    weakest_acks: Option<(Acks, Instant)>,
     /// The topics that it has written in the second of its last write. Each sweep empties it, so it needs no limit.
     just_written: BTreeSet<TopicId>,
     requests: RecentRate,
@@ -239,8 +243,14 @@ impl Activity {
     }
 
     /// Records a write. Returns its time if it is the first to this topic in its second, so that shared tables are rarely locked.
-    pub(crate) fn note_write(&self, topic: TopicId) -> Option<Instant> {
-        let Counts { last_write, just_written, last_request: now, .. } = &mut *self.counts.lock();
+    pub(crate) fn note_write(&self, topic: TopicId, acks: Acks) -> Option<Instant> {
+        let Counts { last_write, weakest_acks, just_written, last_request: now, .. } =
+            &mut *self.counts.lock();
+        let is_weakest = weakest_acks
+            .is_none_or(|(known, at)| !acks.is_stronger_than(known) || now.since(at) > ACKS_WINDOW);
+        if is_weakest {
+            *weakest_acks = Some((acks, *now));
+        }
         if last_write.replace(*now).is_some_and(|before| before.0.as_secs() != now.0.as_secs()) {
             just_written.clear();
         }
@@ -294,6 +304,7 @@ impl Activity {
             requests: rate(counts.requests),
             idle_ms: ms(counts.last_request),
             last_write_ms: counts.last_write.map(ms),
+            acks: counts.weakest_acks.map(|(acks, _)| acks.code()),
             throttled_ms: counts.pauses.total_ms(),
             is_throttled: counts.pauses.is_recent(now),
             topics: topics.collect(),
@@ -324,7 +335,7 @@ mod tests {
         let activity = Activity::new(ClientName::default(), &ada, Instant::default());
         let count_firsts = || {
             let topics = (0..1_000).map(|number| TopicId(uuid::Uuid::from_u128(number)));
-            topics.filter_map(|topic| activity.note_write(topic)).count()
+            topics.filter_map(|topic| activity.note_write(topic, Acks::All)).count()
         };
         assert_eq!([count_firsts(), count_firsts()], [1_000, 0]);
         activity.note_request(Instant(Duration::from_secs(1)));

@@ -81,7 +81,7 @@ impl Growth {
             | ApiKey::ListDeletedTopics
             | ApiKey::ListGroups
             | ApiKey::ListPartitionReassignments
-            | ApiKey::ListRefusedLogins
+            | ApiKey::ListPeerFailures
             | ApiKey::ListTransactions
             | ApiKey::OffsetFetch
             | ApiKey::PredictTrim

@@ -29,6 +29,7 @@ use crate::logs::dirs::monitor::Patience;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::sync::flush_queue::FlushQueue;
 use crate::peers::clock_check::ClockCheck;
+use crate::peers::lease::LeaseTracker;
 use crate::scheduling::StoredState;
 use crate::telemetry::Metrics;
 
@@ -38,6 +39,7 @@ pub struct CoordinatorMap<M: PartitionMachine> {
     pub(super) clock: Clock,
     pub(super) charges: Arc<Charges>,
     clock_check: Arc<ClockCheck>,
+    lease: Arc<LeaseTracker>,
     workers: Workers,
     config: M::Config,
     flush_queue: Arc<FlushQueue>,
@@ -72,6 +74,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
     pub(super) hosted: Arc<HostedPartition>,
     pub(super) epoch: LeaderEpoch,
     clock_check: Arc<ClockCheck>,
+    lease: Arc<LeaseTracker>,
     flush_queue: Arc<FlushQueue>,
     metrics: Arc<Metrics>,
     state: Mutex<State<M>>,
@@ -102,6 +105,7 @@ impl<M: PartitionMachine + 'static> Wake for RunningCoordinator<M> {
 pub(crate) struct Services {
     pub(crate) clock: Clock,
     pub(crate) clock_check: Arc<ClockCheck>,
+    pub(crate) lease: Arc<LeaseTracker>,
     pub(crate) workers: Workers,
     pub(crate) flush_queue: Arc<FlushQueue>,
     pub(crate) read_checks: Arc<ReadChecks>,
@@ -116,6 +120,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let Services {
             clock,
             clock_check,
+            lease,
             workers,
             flush_queue,
             read_checks,
@@ -128,6 +133,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             clock,
             charges: Arc::new(Charges::new(stored_state)),
             clock_check,
+            lease,
             workers,
             config,
             flush_queue,
@@ -224,6 +230,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             hosted: Arc::clone(hosted),
             epoch,
             clock_check: Arc::clone(&self.clock_check),
+            lease: Arc::clone(&self.lease),
             flush_queue: Arc::clone(&self.flush_queue),
             metrics: Arc::clone(&self.metrics),
             state: Mutex::new(state),
@@ -248,6 +255,13 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         if let Some(known) = known {
             known.give_up();
             self.charges.doubt_all();
+        }
+    }
+
+    /// Makes all coordinators take a step, in which they check their leases.
+    pub(super) fn wake_all(&self) {
+        for coordinator in self.all() {
+            coordinator.notify.notify_one();
         }
     }
 
@@ -388,7 +402,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
 
     fn is_available(&self) -> bool {
         let Some(state) = self.lock_with(Patience::Brief) else { return false };
-        self.hosted.lock_briefly().is_ok_and(|partition| state.term.is_available(&partition))
+        let Ok(partition) = self.hosted.lock_briefly() else { return false };
+        !partition.has_lost_lease(&self.lease.current()) && state.term.is_available(&partition)
     }
 
     fn give_up(&self) {
@@ -416,6 +431,10 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         if self.is_unloaded.load(Ordering::Acquire) {
             state.term.resign(&mut outputs);
         }
+        // This precedes every request and timer, of all kinds of coordinators.
+        let lease = self.lease.current();
+        let has_lease = !partition.as_ref().is_some_and(|it| it.has_lost_lease(&lease));
+        state.term.set_lease(has_lease, &mut outputs);
         let notifications = std::mem::take(&mut *self.inbox.lock());
         for input in notifications {
             state.term.handle(now, input, partition.as_deref_mut(), &mut outputs);
@@ -487,6 +506,7 @@ mod tests {
             hosted: Arc::clone(hosted),
             epoch,
             clock_check: Arc::default(),
+            lease: Arc::new(LeaseTracker::new(&config::BrokerConfig::default(), clock)),
             flush_queue: Arc::new(FlushQueue::new(
                 vec![Arc::default()],
                 vec![Arc::new(WakeQueue::at_once())],

@@ -85,6 +85,13 @@ impl Coordinators {
         }
     }
 
+    /// Lets all coordinators notice that their leases have ended or returned, even without a request.
+    pub(crate) fn check_leases(&self) {
+        self.groups.wake_all();
+        self.transactions.wake_all();
+        self.share_states.wake_all();
+    }
+
     /// Returns whether a partition stores the state of a coordinator that is not loaded here.
     fn is_unloaded(&self, topic: &str, index: PartitionIndex) -> bool {
         match topic {

@@ -12,6 +12,7 @@ use protocol::messages::{
     TransactionalId as WireTransactionalId,
 };
 use protocol::{ErrorCode, StrBytes};
+use tokio::time::timeout;
 
 use super::transactions::by_topic;
 use crate::Broker;
@@ -48,12 +49,19 @@ impl Broker {
                 let request = to_request(&asked, adds);
                 // The response waits for the markers of the previous transaction, which its tenant can hold up.
                 let lane = Lane::Tenant(tenant.clone());
-                let response = self
-                    .peers
-                    .call_in_lane("transactions", lane, coordinator, &request, BROKER_VERSION)
-                    .await;
-                // The coordinator is down, and will soon be replaced.
-                let response = response.map_err(|_| ErrorCode::NotEnoughReplicas)?;
+                let call = self.peers.call_in_lane(
+                    "transactions",
+                    lane,
+                    coordinator,
+                    &request,
+                    BROKER_VERSION,
+                );
+                // If this broker is cut off, the client's retry finds that its lease has ended.
+                let limit = self.config().node.broker_session_timeout;
+                let Ok(Ok(response)) = timeout(limit, call).await else {
+                    // The coordinator or this broker will soon be replaced.
+                    return Err(ErrorCode::NotEnoughReplicas);
+                };
                 if response.error_code != 0 {
                     return Err(ErrorCode::from_code(response.error_code)
                         .unwrap_or(ErrorCode::InvalidTxnState));

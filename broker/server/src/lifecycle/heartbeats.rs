@@ -4,6 +4,7 @@
 //! single broker sends no heartbeats.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{
@@ -11,26 +12,30 @@ use engine::controller::{
 };
 use platform::watch;
 use protocol::ErrorCode;
-use tokio::time::{sleep, timeout};
+use protocol::ids::NodeId;
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
 use crate::Broker;
+use crate::peers::failures::Symptom;
+use crate::peers::lease::HeartbeatOutcome;
+use crate::peers::recently_failed::LISTED_AFTER_HANDOVER;
 
 /// The pause after a heartbeat that failed, or that did not unfence the broker.
 const SOON: Duration = Duration::from_millis(100);
 
-/// The maximum time that a stopping broker waits for other brokers to take over. Without a majority of controllers, they never do.
-const HAND_OVER_MAX: Duration = Duration::from_secs(5);
+/// The maximum time that a stopping broker waits for a controller that does not answer.
+const CONTROLLER_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The maximum time that the controller may take to report on the handover. The controller may also be shutting down.
 const HAND_OVER_ANSWER_MAX: Duration = Duration::from_millis(500);
 
-/// The interval at which a stopping broker asks whether the handover is complete.
+/// The interval at which a stopping broker asks whether its handovers have ended.
 const HAND_OVER_LOOK: Duration = Duration::from_millis(20);
 
-/// The time for which the broker keeps responding after the handover, so that its clients learn the new
-/// leaders from its responses (KIP-951) without a metadata request.
-const FAREWELL: Duration = Duration::from_millis(250);
+/// The time for which the broker keeps responding after it is fenced. Its clients learn the new leaders
+/// from its responses (KIP-951), and the other brokers stop listing it.
+const FAREWELL: Duration = LISTED_AFTER_HANDOVER.saturating_mul(2);
 
 /// Runs until it is aborted. `serves` is true once clients are served.
 pub(super) async fn run(
@@ -60,8 +65,8 @@ async fn send_heartbeats(
     loop {
         if broker.controller.is_alone() {
             // No later heartbeat would clear a failure of the last one.
-            broker.peers.isolation.tried(broker.platform.clock.instant(), true);
-            broker.peers.isolation.confirm(None);
+            let now = broker.platform.clock.instant();
+            record_heartbeat(&broker, now, HeartbeatOutcome::Needless);
             if images.changed().await.is_err() {
                 return;
             }
@@ -72,12 +77,14 @@ async fn send_heartbeats(
         let sent = broker.platform.clock.instant();
         logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
-        broker.peers.isolation.tried(sent, answer.is_ok());
-        if matches!(answer, Ok(Ok(HeartbeatReply { fenced: false, .. }))) {
-            broker.peers.isolation.confirm(Some(sent));
-        }
+        let outcome = match answer {
+            Ok(Ok(HeartbeatReply { fenced: false, .. })) => HeartbeatOutcome::Confirmed,
+            Ok(_) => HeartbeatOutcome::Fenced,
+            Err(_) => HeartbeatOutcome::Unanswered,
+        };
+        record_heartbeat(&broker, sent, outcome);
         if answer.is_err() && broker.peers.is_last_alive().await {
-            broker.peers.isolation.note_alone(broker.platform.clock.instant());
+            broker.peers.lease.record_alone();
         }
         logged.silence(broker.peers.is_unanswered());
         let pause = match answer {
@@ -90,6 +97,15 @@ async fn send_heartbeats(
         };
         // Send the next heartbeat at once when the broker starts serving clients.
         let _ = timeout(pause, serves.changed()).await;
+    }
+}
+
+fn record_heartbeat(broker: &Broker, sent: engine::machine::Instant, outcome: HeartbeatOutcome) {
+    let lease = &broker.peers.lease;
+    let was_confirmed = lease.current().is_confirmed();
+    lease.record_heartbeat(sent, outcome);
+    if !was_confirmed || !lease.current().is_confirmed() {
+        broker.coordinators.check_leases();
     }
 }
 
@@ -114,7 +130,7 @@ impl Logged {
     fn silence(&mut self, is_unanswered: bool) {
         match (std::mem::replace(&mut self.silence, is_unanswered), is_unanswered) {
             (false, true) => warn!(
-                "no controller is responding: leaders keep serving, but topics and leaders cannot change"
+                "no controller is responding: topics and leaders cannot change, and a leader takes records only while all its in-sync replicas fetch from it"
             ),
             (true, false) => info!("reconnected to a controller"),
             _ => {}
@@ -128,32 +144,62 @@ async fn beat(
     want_shut_down: bool,
     wait: Duration,
 ) -> Result<Result<HeartbeatReply, ApiError>, SubmitError> {
-    let (id, epoch, read_only) =
-        (broker.node_id, broker.epoch(), !broker.partitions.takes_records());
     // A broker that no longer receives the metadata would ignore new leaders, topics and ISRs.
     let want_fence =
         broker.controller.stale_for() >= Some(broker.config().node.broker_session_timeout);
-    let heartbeat = Heartbeat { id, epoch, caught_up, want_fence, want_shut_down, read_only };
+    let heartbeat = Heartbeat {
+        id: broker.node_id,
+        epoch: broker.epoch(),
+        caught_up,
+        want_fence,
+        is_stopping: broker.shares.is_stopping(),
+        want_shut_down,
+        read_only: !broker.partitions.takes_records(),
+    };
     broker.controller.submit_within(heartbeat, wait).await
 }
 
-/// Reports the replicas that cannot serve, so that other brokers take over their partitions if they can.
+/// Reports the replicas that cannot serve or replicate, so that other brokers take over if they can.
 async fn report_conditions(broker: &Broker) {
     let mut images = broker.controller.subscribe();
-    // True if the controller may still hold a report that names replicas.
+    // True if the controller may still hold a report that is not empty.
     let mut is_reported = false;
+    let mut was_paused = false;
     while is_reported || images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
-        let (id, epoch, partitions) =
-            (broker.node_id, broker.epoch(), broker.partitions.replica_conditions());
-        let has_any = !partitions.is_empty();
+        let report = ReplicaConditions {
+            id: broker.node_id,
+            epoch: broker.epoch(),
+            partitions: broker.partitions.replica_conditions(),
+            // After a pause of this process, the responses may only be unread.
+            stalled_leaders: if was_paused { Vec::new() } else { stalled_leaders(broker) },
+        };
+        let has_any = !report.partitions.is_empty() || !report.stalled_leaders.is_empty();
         if has_any || is_reported {
-            let report = ReplicaConditions { id, epoch, partitions };
             let reply = broker.controller.submit_within(report, interval).await;
             is_reported = has_any || !matches!(reply, Ok(Ok(())));
         }
+        let began = Instant::now();
         let _ = timeout(interval, broker.partitions.events.conditions_changed.notified()).await;
+        was_paused = began.elapsed() > 2 * interval;
     }
+}
+
+/// Returns the leaders that have not answered this broker's fetches for half a session timeout,
+/// with their broker epochs. Records them for the operator too.
+fn stalled_leaders(broker: &Broker) -> Vec<(NodeId, i64)> {
+    let session = broker.config().node.broker_session_timeout;
+    let limit = broker.peers.lease.silence_max().max(session / 2);
+    let reasons = broker.partitions.following.stalled_leaders(limit);
+    let image = broker.image();
+    let mut stalled = Vec::new();
+    for leader in reasons.keys().filter_map(|id| image.brokers().get(*id)) {
+        stalled.push((leader.id, leader.epoch));
+    }
+    for leader in broker.peers.failures.replace(Symptom::StalledFetches, reasons) {
+        warn!(%leader, "fetches from a leader have stalled; if it is running, check the network and its MTU");
+    }
+    stalled
 }
 
 /// Registers again, because the controller does not know this process: an operator has removed the broker, or another process uses its id.
@@ -168,28 +214,50 @@ pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroke
     }
 }
 
-/// Waits for share groups, unless no other broker could take over from this one.
+/// Waits for share groups, unless no other broker could take over from this one. The partitions in
+/// which they hold no records are handed over meanwhile.
 pub(super) async fn drain_queues(broker: &Broker) {
-    broker.drain_queues(|| has_successor(broker) && !broker.peers.is_unanswered()).await;
+    let announce = async {
+        // The regular heartbeats say so too, but the next one may be seconds away.
+        let _ = beat(broker, true, false, HAND_OVER_ANSWER_MAX).await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        // The first poll marks the broker as stopping.
+        biased;
+        () = broker.drain_queues(|| has_successor(broker) && !broker.peers.is_unanswered()) => {}
+        () = announce => {}
+    }
 }
 
-/// Hands over the leadership of this broker's partitions to other brokers, where possible.
+/// Hands over this broker's partitions where possible, and has it fenced.
 pub(super) async fn hand_over(broker: &Broker) {
     if broker.controller.is_alone() {
         return;
     }
-    let handed_over = async {
-        while has_successor(broker) {
-            match beat(broker, true, true, HAND_OVER_ANSWER_MAX).await {
-                Ok(Ok(HeartbeatReply { should_shut_down: true, .. })) | Ok(Err(_)) => return,
-                Ok(Ok(_)) | Err(_) => sleep(HAND_OVER_LOOK).await,
+    broker.replication.is_shutting_down.store(true, Ordering::Relaxed);
+    // A handover waits a session timeout for its successor at most.
+    let deadline =
+        Instant::now() + broker.config().node.broker_session_timeout + CONTROLLER_WAIT_MAX;
+    let mut answered_at = Instant::now();
+    while has_successor(broker) {
+        match beat(broker, true, true, HAND_OVER_ANSWER_MAX).await {
+            Ok(Ok(HeartbeatReply { should_shut_down: true, .. })) | Ok(Err(_)) => {
+                if has_successor(broker) {
+                    sleep(FAREWELL).await;
+                }
+                return;
             }
+            Ok(Ok(_)) => answered_at = Instant::now(),
+            Err(_) => {}
         }
-    };
-    match timeout(HAND_OVER_MAX, handed_over).await {
-        Ok(()) if has_successor(broker) => sleep(FAREWELL).await,
-        Ok(()) => {}
-        Err(_) => warn!("not all leaderships were handed over in time; stopping anyway"),
+        if Instant::now() >= deadline || answered_at.elapsed() >= CONTROLLER_WAIT_MAX {
+            warn!(
+                "not all leaderships were handed over in time; stopping anyway. If other brokers take them over, records that were written with acks=1 and are not replicated yet may be lost"
+            );
+            return;
+        }
+        sleep(HAND_OVER_LOOK).await;
     }
 }
 

@@ -62,6 +62,7 @@ mod tests {
             partition_epoch: epoch,
             eligible: ids(eligible),
             reassignment: Reassignment::none(),
+            successor: None,
         }
     }
 

@@ -233,7 +233,7 @@ impl Node {
     }
 
     /// Hands over this broker's partitions to other brokers before it stops, where possible. It begins with [`Self::drain_queues`],
-    /// unless that was called before. The rest takes a few seconds at most.
+    /// unless that was called before. The rest takes a session timeout and a few seconds at most.
     #[boxed]
     pub async fn hand_over(&self) {
         self.drain_queues().await;

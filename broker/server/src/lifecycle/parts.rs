@@ -80,6 +80,7 @@ impl Parts {
         let services = Services {
             clock: platform.clock,
             clock_check: Arc::clone(&peers.clock_check),
+            lease: Arc::clone(&peers.lease),
             workers: platform.workers.clone(),
             flush_queue: Arc::clone(&partitions.flush_queue),
             read_checks: Arc::clone(&partitions.read_checks),

@@ -13,6 +13,7 @@ use tokio::time::sleep;
 use tracing::warn;
 
 use crate::Broker;
+use crate::peers::failures::Symptom;
 
 /// The number of brokers that are probed in one interval while all respond.
 const SAMPLE: usize = 6;
@@ -42,17 +43,20 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let errors = probe(&broker, &others).await;
         let (now, before) = (broker.platform.clock.instant(), std::mem::take(&mut failing_since));
         let mut brokers = Vec::new();
+        let mut reasons = BTreeMap::new();
         for (other, error) in others.into_iter().zip(errors) {
             let Some(error) = error else { continue };
             let since = before.get(&other).copied().unwrap_or(began);
             failing_since.insert(other, since);
             if now >= since.after(broker.config().node.broker_session_timeout / 2) {
                 brokers.push(other);
+                reasons.insert(other.0, error.to_string());
                 if !reported.contains(&other) {
                     warn!(broker = %other.0, %error, "cannot connect to a running broker; check its advertised.listeners");
                 }
             }
         }
+        broker.peers.failures.replace(Symptom::FailedProbes, reasons);
         if !brokers.is_empty() || !reported.is_empty() {
             reported.clone_from(&brokers);
             // A lost report is repeated, and an outdated one expires.

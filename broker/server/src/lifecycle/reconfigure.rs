@@ -22,7 +22,7 @@ impl Reconciler {
         for problem in self.broker.set_dynamic_config(all, own) {
             warn!("{problem}");
         }
-        self.broker.shares.follow_broker_settings();
+        self.broker.shares.review_all();
         let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
         let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
         if may_hasten_chores(&old, &new)

@@ -5,12 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
+use client::connection::LastReceived;
 use indexmap::IndexMap;
 use parking_lot::Mutex;
 use platform::{SharedMutex, watch};
 use protocol::ids::NodeId;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use super::dirs::LogDirId;
 use super::hosted::{HostedPartition, Key};
@@ -54,6 +57,26 @@ struct State {
     followed: IndexMap<Key, Arc<HostedPartition>>,
     /// The partitions that have changes to report to their leader, or are no longer followed.
     changed: BTreeSet<Key>,
+    /// The time since which the fetcher has tried to get a response; `None` while it does other work.
+    waiting_since: Option<Instant>,
+    /// The current connection's last bytes, and the end of its handshake, which is no progress.
+    received: Option<(LastReceived, Instant)>,
+    /// The last error of that wait.
+    error: Option<String>,
+}
+
+impl State {
+    /// Returns the time for which the fetcher has waited without a byte of a response. A large
+    /// response on a slow link is no stall.
+    fn stalled_for(&self) -> Option<Duration> {
+        let mut since = self.waiting_since.filter(|_| !self.followed.is_empty())?;
+        if let Some((received, connected_at)) = &self.received
+            && received.get() > *connected_at
+        {
+            since = since.max(received.get());
+        }
+        Some(since.elapsed())
+    }
 }
 
 impl Following {
@@ -137,6 +160,19 @@ impl Following {
         self.placement.lock().placed.get(&key).cloned()
     }
 
+    /// Returns the leaders that have kept a fetcher waiting for `limit`, each with the symptom.
+    pub(crate) fn stalled_leaders(&self, limit: Duration) -> BTreeMap<NodeId, String> {
+        let mut stalled = BTreeMap::new();
+        for source in self.sources.borrow().iter() {
+            let state = source.state.lock();
+            if state.stalled_for().is_some_and(|time| time >= limit) {
+                let silence = || "its fetches get no response".to_owned();
+                stalled.insert(source.leader, state.error.clone().unwrap_or_else(silence));
+            }
+        }
+        stalled
+    }
+
     /// Returns a receiver of all sources. New ones are added at the end.
     pub(crate) fn subscribe(&self) -> watch::Receiver<Vec<Arc<Source>>> {
         self.sources.subscribe()
@@ -154,7 +190,13 @@ impl Source {
     }
 
     fn forget(&self, key: Key) {
-        self.state.lock().followed.swap_remove(&key);
+        let mut state = self.state.lock();
+        state.followed.swap_remove(&key);
+        if state.followed.is_empty() {
+            // The next partition may come from another process of that leader.
+            state.waiting_since = None;
+        }
+        drop(state);
         self.report(key);
     }
 
@@ -172,7 +214,7 @@ impl Source {
     /// Reports all partitions to the leader with the next fetch.
     pub(crate) fn note_all(&self) {
         let mut state = self.state.lock();
-        let State { followed, changed } = &mut *state;
+        let State { followed, changed, .. } = &mut *state;
         changed.extend(followed.keys().copied());
     }
 
@@ -186,6 +228,30 @@ impl Source {
         let mut state = self.state.lock();
         let changed = std::mem::take(&mut state.changed);
         changed.into_iter().map(|key| (key, state.followed.get(&key).cloned())).collect()
+    }
+
+    /// Records that the fetcher waits for the leader. A wait continues across connections.
+    pub(crate) fn begin_wait(&self) {
+        self.state.lock().waiting_since.get_or_insert_with(Instant::now);
+    }
+
+    /// Records that the leader has answered, or that the fetcher no longer waits for it.
+    pub(crate) fn end_wait(&self) {
+        let mut state = self.state.lock();
+        state.waiting_since = None;
+        state.error = None;
+    }
+
+    /// Records a new connection to the leader.
+    pub(crate) fn record_connection(&self, received: LastReceived) {
+        self.state.lock().received = Some((received, Instant::now()));
+    }
+
+    /// Records that a connection has failed, or could not be made.
+    pub(crate) fn record_error(&self, error: String) {
+        let mut state = self.state.lock();
+        state.received = None;
+        state.error = Some(error);
     }
 
     /// Returns whether no partition is copied from this source.

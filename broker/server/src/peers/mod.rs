@@ -4,7 +4,8 @@ mod client_options;
 mod clock;
 pub mod clock_check;
 mod connections;
-pub(crate) mod isolation;
+pub(crate) mod failures;
+pub(crate) mod lease;
 pub(crate) mod recently_failed;
 pub mod reports;
 
@@ -19,7 +20,6 @@ use client::Address;
 use client::connection::{Connection, ConnectionOptions};
 use client::platform::Connector;
 use config::{BrokerConfig, Settings};
-use engine::partition::Silence;
 use parking_lot::Mutex;
 use platform::{Clock, Platform, Tasks, wakes};
 use protocol::ids::{NodeId, TimestampMs};
@@ -31,7 +31,8 @@ use tokio::time::timeout;
 use self::clock_check::ClockCheck;
 use self::connections::Connections;
 pub(crate) use self::connections::Lane;
-use self::isolation::IsolationDetector;
+use self::failures::{Failures, Symptom};
+use self::lease::LeaseTracker;
 use self::recently_failed::RecentlyFailed;
 use self::reports::Reporter;
 
@@ -45,16 +46,13 @@ const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The maximum time that a port may take to refuse a connection.
 const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
-const SILENCE_MIN: Duration = Duration::from_secs(1);
-
 /// The part of a broker that connects to other nodes and detects their failures.
 #[derive(Debug)]
 pub struct Peers {
     /// The brokers that may just have died.
     pub(crate) recently_failed: RecentlyFailed,
-    /// Detects whether this broker is cut off from the others.
-    pub(crate) isolation: IsolationDetector,
+    /// Knows whether another node may have taken over this broker's roles.
+    pub(crate) lease: Arc<LeaseTracker>,
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
     /// Answers the questions of other brokers' consoles. Empty in a simulation.
@@ -64,8 +62,8 @@ pub struct Peers {
     connections: Connections,
     /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
-    /// The brokers that have refused the last login of this one.
-    pub(crate) refusing: Mutex<std::collections::BTreeSet<NodeId>>,
+    /// The brokers that this one cannot work with.
+    pub(crate) failures: Failures,
     node_id: NodeId,
     /// The epoch that the controller gave this process when it registered.
     epoch: AtomicI64,
@@ -85,12 +83,12 @@ impl Peers {
         Self {
             epoch: AtomicI64::new(epoch),
             recently_failed: RecentlyFailed::default(),
-            isolation: IsolationDetector::default(),
+            lease: Arc::new(LeaseTracker::new(settings.load().broker(), platform.clock)),
             clock_check: Arc::default(),
             reporter: OnceLock::new(),
             connections: Connections::default(),
             reached: Mutex::default(),
-            refusing: Mutex::default(),
+            failures: Failures::default(),
             node_id: settings.load().broker().cluster.node_id,
             clock: platform.clock,
             connector: Arc::clone(&platform.connector),
@@ -128,35 +126,14 @@ impl Peers {
         self.clock_check.is_trusted(self.clock.now()).then(|| self.date())
     }
 
-    /// Returns whether this broker is cut off, so that others probably lead its partitions by now.
+    /// Returns whether no other node has been heard from for a session timeout, although some may be running.
     pub fn is_cut_off(&self) -> bool {
-        self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
-    }
-
-    /// Returns whether the controllers have not confirmed this broker's session for a session timeout.
-    pub(crate) fn may_be_fenced(&self) -> bool {
-        self.isolation.may_be_fenced(self.clock.instant(), self.session())
+        self.lease.is_cut_off()
     }
 
     /// Returns whether the controllers have been silent for a session timeout.
     pub fn is_unanswered(&self) -> bool {
-        self.isolation.is_unanswered(self.clock.instant(), self.session())
-    }
-
-    /// Returns the nodes that are currently silent. Records that depend on them cannot be acknowledged soon.
-    pub(crate) fn silence(&self) -> Silence {
-        let config = self.config();
-        let session = config.node.broker_session_timeout;
-        // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
-        // at the latest. A slow network needs a longer session timeout, and this limit grows with it.
-        let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
-        let silence_max = fetches.max(session / 3);
-        self.isolation.silence(self.clock.instant(), silence_max, session)
-    }
-
-    /// Returns whether clients should be redirected to the other brokers.
-    pub(crate) fn redirects_clients(&self) -> bool {
-        self.isolation.redirects_clients(self.clock.instant(), self.session())
+        self.lease.unanswered_for().is_some_and(|time| time >= self.session())
     }
 
     /// Opens a connection to another broker, for one of this broker's own tasks.
@@ -179,10 +156,9 @@ impl Peers {
             Ok(_) => self.reached.lock().insert(to, other.epoch),
             Err(_) => self.reached.lock().remove(&to),
         };
-        match connection.as_ref().is_err_and(|error| error.kind() == client::error::Kind::Denied) {
-            true => self.refusing.lock().insert(to),
-            false => self.refusing.lock().remove(&to),
-        };
+        let refusal =
+            connection.as_ref().err().filter(|it| it.kind() == client::error::Kind::Denied);
+        self.failures.set(to, Symptom::RefusedLogin, refusal.map(ToString::to_string));
         Ok(connection?)
     }
 

@@ -6,6 +6,7 @@
 //!
 //! A dead broker also stays in the list of brokers for a while, fenced or not. Otherwise librdkafka would remove the broker while
 //! still moving its partitions to the new leader, lose track of those partitions, and need another second to find them again.
+//! One that stops as planned is listed only briefly, so that it has left the list before it closes its port.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,6 +22,9 @@ pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 
 /// The time for which a dead broker is still listed. Clients have moved on by then.
 const LISTED: Duration = Duration::from_secs(10);
+
+/// The same for a broker that has handed over, and is about to close its port.
+pub(crate) const LISTED_AFTER_HANDOVER: Duration = Duration::from_millis(150);
 
 #[derive(Debug, Default)]
 pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
@@ -52,9 +56,13 @@ impl RecentlyFailed {
         self.lost_within(SUSPICION, now)
     }
 
-    /// Returns the dead brokers that responses should still list, regardless of the metadata.
-    pub(crate) fn listed(&self, now: Instant) -> Vec<NodeId> {
-        self.lost_within(LISTED, now)
+    /// Returns the fenced brokers that responses should still list.
+    pub(crate) fn listed(&self, image: &Image, now: Instant) -> Vec<NodeId> {
+        let mut listed = self.lost_within(LISTED, now);
+        let just_left = self.lost_within(LISTED_AFTER_HANDOVER, now);
+        let has_stopped = |id| image.brokers().get(id).is_some_and(|broker| broker.shutting_down);
+        listed.retain(|id| !has_stopped(*id) || just_left.contains(id));
+        listed
     }
 
     fn lost_within(&self, time: Duration, now: Instant) -> Vec<NodeId> {
@@ -79,9 +87,9 @@ mod tests {
         failed.lost(NodeId(2), at(500));
         assert_eq!(failed.now(at(999)), [NodeId(1), NodeId(2)]);
         assert_eq!(failed.now(at(1_000)), [NodeId(2)]);
-        assert_eq!(failed.listed(at(9_999)), [NodeId(1), NodeId(2)]);
+        assert_eq!(failed.listed(&Image::default(), at(9_999)), [NodeId(1), NodeId(2)]);
         failed.found(NodeId(2));
-        assert_eq!(failed.listed(at(9_999)), [NodeId(1)]);
-        assert_eq!(failed.listed(at(10_000)), []);
+        assert_eq!(failed.listed(&Image::default(), at(9_999)), [NodeId(1)]);
+        assert_eq!(failed.listed(&Image::default(), at(10_000)), []);
     }
 }

@@ -78,7 +78,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
             if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
                 state.window.iter_mut().for_each(Window::touch);
             }
-            state.begin_round(|| broker.peers.may_be_fenced())
+            state.begin_round(|| !broker.peers.lease.current().is_confirmed())
         };
         let Some((round, changes)) = share.with(begin) else {
             changed.changed().await.expect("the share-partition has the sender");
@@ -149,13 +149,14 @@ impl Driver {
         }
     }
 
-    /// Applies the group's configuration. Returns `false` if this broker no longer leads the partition.
+    /// Applies the group's configuration, and pauses for a handover. Returns `false` if this broker no longer leads the partition.
     fn follow_metadata(&self) -> bool {
         let image = self.broker.image();
         let key = &self.share.key;
         let settings = self.broker.resolve_group(&image, &key.group);
         self.share.with(|state| state.configure(settings, &image));
         let Some(epoch) = self.broker.led_epoch(&image, key) else { return false };
+        self.share.pause(self.broker.pause_of(&image, key));
         let has_same_log = self.share.with(|state| {
             state.was_copy |= image.links().is_copy(key.topic);
             state.follow_epoch(epoch)

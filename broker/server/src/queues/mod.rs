@@ -49,8 +49,6 @@ pub(crate) struct Shares {
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
     created: Notify,
-    /// Asks for a report to the controller ([`handovers`]).
-    report_due: Notify,
     /// True once the broker is about to stop.
     stopping: AtomicBool,
 }
@@ -75,7 +73,8 @@ impl Shares {
         self.partitions.lock().all().cloned().collect()
     }
 
-    fn is_stopping(&self) -> bool {
+    /// Returns whether the broker is about to stop.
+    pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::SeqCst)
     }
 
@@ -84,8 +83,8 @@ impl Shares {
         self.partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
     }
 
-    /// Wakes the tasks of all share-partitions. Call it after new settings of the broker are in force, which is later than their metadata.
-    pub(crate) fn follow_broker_settings(&self) {
+    /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or not at the same time.
+    pub(crate) fn review_all(&self) {
         self.partitions.lock().all().for_each(|share| share.outdated.notify_one());
     }
 
@@ -98,7 +97,6 @@ impl Shares {
         let all = self.partitions.lock();
         for share in all.concerned_by(&diff) {
             share.outdated.notify_one();
-            self.report_due.notify_one();
         }
     }
 }
@@ -121,10 +119,12 @@ impl Broker {
         }
         let share = SharePartition::new(self, key.clone(), hosted, epoch, &account)
             .ok_or(ErrorCode::ReplicaNotAvailable)?;
-        if let pause @ Some(_) = self.first_pause() {
-            share.pause(pause);
-            self.shares.report_due.notify_one();
+        // The list is locked, so a handover either finds this share-partition, or is in this image.
+        let image = self.image();
+        if self.led_epoch(&image, &key).is_none() {
+            return Err(ErrorCode::NotLeaderOrFollower);
         }
+        share.pause(self.pause_of(&image, &key));
         let attachment = share.attach(holder).expect("it is new");
         all.insert(key, Arc::clone(&share));
         self.shares.new.lock().push(share);

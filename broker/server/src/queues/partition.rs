@@ -357,12 +357,14 @@ impl SharePartition {
         self.with(|state| state.pause = state.pause.filter(|it| *it == Pause::Stopping).or(pause));
     }
 
-    /// Returns whether another leader would repeat no work. Dead letters that cannot be written are no reason to wait.
-    pub(super) fn is_quiet(&self) -> bool {
+    /// Returns whether it is paused, and another leader would repeat no work. Dead letters that
+    /// cannot be written are no reason to wait.
+    pub(super) fn is_drained(&self) -> bool {
         let state = self.state.lock();
         let writes_letters =
             state.dead_letter_failure.is_none() && state.oversized_letters.is_none();
-        state.window.as_ref().is_none_or(|it| it.is_quiet(writes_letters))
+        let is_quiet = state.window.as_ref().is_none_or(|it| it.is_quiet(writes_letters));
+        state.pause.is_some() && is_quiet
     }
 
     /// Waits until a round is complete. Fails if the share-partition is closed first.
@@ -438,7 +440,7 @@ impl SharePartition {
             archiving: census.archiving,
             obstacles: [
                 state.state_failure.clone(),
-                state.pause.and_then(Pause::obstacle),
+                state.pause.map(Pause::obstacle),
                 state.dead_letter_failure.clone(),
                 state.oversized_letters.clone(),
                 census.limit,

@@ -40,6 +40,14 @@ impl<T> SharePartitions<T> {
         own.map(|(_, value)| value)
     }
 
+    pub(super) fn of_partition(
+        &self,
+        place: (TopicId, PartitionIndex),
+    ) -> impl Iterator<Item = &T> {
+        let keys = self.by_topic.get(&place.0).into_iter().flatten();
+        keys.filter(move |key| key.partition == place.1).filter_map(|key| self.get(key))
+    }
+
     pub(super) fn insert(&mut self, key: Key, value: T) {
         self.by_topic.entry(key.topic).or_default().insert(key.clone());
         self.by_key.insert(key, value);

@@ -1,5 +1,5 @@
 //! The tasks of share groups: one [`driver`] for each share-partition that this broker leads, one that prunes `__share_group_state`,
-//! one that sends [`hints`], and one for [`handovers`].
+//! and one that sends [`hints`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use platform::Tasks;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::{driver, handovers, hints};
+use super::{driver, hints};
 use crate::Broker;
 
 /// The number of new records in a partition of `__share_group_state` at which it is pruned early, so that it loads quickly.
@@ -20,7 +20,6 @@ const PRUNE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Starts the tasks.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.vital("the delivery to share groups", drive(Arc::clone(broker)));
-    tasks.vital("the handovers of share groups", handovers::run(Arc::clone(broker)));
     tasks.restarted("the pruning of share states", broker, prune);
     tasks.restarted("the hints at backlogs", broker, hints::send);
 }

@@ -76,11 +76,17 @@ impl Fetcher {
                 continue;
             }
             if !self.does_disk_work() {
+                self.source.end_wait();
                 sleep(RECHECK_INTERVAL).await;
                 continue;
             }
             let leader = self.source.leader;
-            match self.run_session(&mut is_logged, &mut backoff).await {
+            let ended = self.run_session(&mut is_logged, &mut backoff).await;
+            match &ended {
+                Ok(()) => self.source.end_wait(),
+                Err(error) => self.source.record_error(error.to_string()),
+            }
+            match ended {
                 Ok(()) => debug!(%leader, "stopped fetching from a leader"),
                 // The leader is alive, and the first fetch of each session still copies records.
                 Err(PeerError::Refused(ErrorCode::FetchSessionIdNotFound)) => {
@@ -116,7 +122,9 @@ impl Fetcher {
         is_logged: &mut bool,
         backoff: &mut Duration,
     ) -> Result<(), PeerError> {
+        self.source.begin_wait();
         let connection = self.broker.peers.connect(self.source.leader, "fetcher").await?;
+        self.source.record_connection(connection.last_received());
         let mut session = Session::new(connection, self.session_id);
         let first = session.open(&self.broker, &self.source, self.sessions).await?;
         self.sessions += 1;
@@ -132,6 +140,7 @@ impl Fetcher {
         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
         while !self.source.is_empty() && !session.is_spent() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();
+            self.source.begin_wait();
             tokio::select! {
                 biased;
                 (number, kind, response) = session.next_response() => {
@@ -184,6 +193,7 @@ impl Fetcher {
             Some(ErrorCode::None) => {}
             code => return Err(PeerError::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
         }
+        self.source.end_wait();
         let mut awaited = Vec::new();
         // Pauses begin at the same time, so that they end together.
         let now = Instant::now();

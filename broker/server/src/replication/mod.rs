@@ -11,13 +11,15 @@
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches, and what a follower
 //! does with a response. This module has the tasks that act on these decisions: the [`fetchers`] of each leader and log dir, and [`in_sync`].
 //! [`unclean`] elects the best available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
-//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage.
+//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage. [`handovers`] lets a successor catch up
+//! before a planned change of leader.
 
 mod balancer;
 pub(crate) mod candidates;
 mod comparison;
 mod fetcher;
 mod fetchers;
+mod handovers;
 mod in_sync;
 pub(crate) mod leaderless;
 mod out_of_sync;
@@ -45,6 +47,8 @@ pub struct Replication {
     pub(crate) throttles: Throttles,
     /// True once all replicas on this broker have been in sync since its start.
     caught_up: AtomicBool,
+    /// True once the broker hands over all partitions, and no longer waits for share groups.
+    pub(crate) is_shutting_down: AtomicBool,
 }
 
 impl Replication {
@@ -71,6 +75,7 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.vital("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
     tasks.vital("the comparison of replicas", Comparer::new(broker).run());
     tasks.vital("the election of unclean leaders", unclean::run(Arc::clone(broker)));
+    tasks.vital("the handovers of partitions", handovers::run(Arc::clone(broker)));
     tasks.vital("the balancer", balancer::run(Arc::clone(broker)));
     tasks.vital("replication", fetchers::run(Arc::clone(broker)));
 }

@@ -67,12 +67,12 @@ async fn append(
     let (signal, bytes) = (Signal::after(1), batch.size_in_bytes());
     let all = AllReplicas {
         min_insync_replicas: config.min_insync_replicas,
-        silence: broker.peers.silence(),
+        silence: broker.peers.lease.silence(),
         waiter: signal.waker(),
     };
     let produced = {
         let mut partition = hosted.lock()?;
-        partition.leader()?;
+        partition.leader_under(&broker.peers.lease.current())?;
         if cursor::find(&partition, after) != Some(partition.offsets().end) {
             return Ok(false);
         }

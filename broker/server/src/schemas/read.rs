@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::ApiError;
-use engine::partition::Leader;
 use protocol::batch::batches;
 use protocol::extension::{SchemaCursor, SchemaLogPart};
 use protocol::ids::{Offset, TopicName};
@@ -43,8 +42,11 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
     leader::await_acknowledged(broker, &hosted, end, WAIT_MAX).await?;
     let (epoch, found, wanted) = {
         let partition = hosted.lock_briefly()?;
-        let leader = partition.leader()?;
-        check_current(broker, leader)?;
+        let leader = partition.leader_under(&broker.peers.lease.current())?;
+        // An earlier leader may have acknowledged records that this one would not return yet.
+        if leader.acknowledged() < leader.epoch_start() {
+            return Err(ErrorCode::OffsetNotAvailable);
+        }
         let found = cursor::find(&partition, after);
         let from = found.unwrap_or(partition.offsets().start);
         (leader.epoch(), found, from..leader.acknowledged())
@@ -66,20 +68,6 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
         is_complete: next >= wanted.end,
         losses: losses.into(),
     })
-}
-
-/// Fails if another leader may have acknowledged records that this one would not return.
-fn check_current(broker: &Broker, leader: &Leader) -> Result<(), ErrorCode> {
-    let peers = &broker.peers;
-    // While no controller answers, the followers' fetches show that this broker still leads.
-    let may_be_deposed = peers.is_cut_off() || (peers.may_be_fenced() && !peers.is_unanswered());
-    if may_be_deposed && leader.can_be_replaced() {
-        Err(ErrorCode::NotLeaderOrFollower)
-    } else if leader.acknowledged() < leader.epoch_start() {
-        Err(ErrorCode::OffsetNotAvailable)
-    } else {
-        Ok(())
-    }
 }
 
 /// Returns the first batches of a range, and the offset after them. That is beyond the start of the range.

@@ -205,6 +205,8 @@ impl Export {
             | Record::Broker(_)
             | Record::BrokerChange(_)
             | Record::BrokerEpochs(_) => None,
+            // Kafka has no handovers, and keeps the current leader.
+            Record::Handover(_) => None,
             other => self.omit(format!("Sapwood's metadata records of kind {}", other.kind())),
         })
     }

@@ -54,6 +54,7 @@ const COLUMNS: &[Column] = &[
     Column::number("connections").wide(),
     Column::number("idle_ms").wide(),
     Column::number("throttled_ms"),
+    Column::text("acks"),
     Column::text("topics"),
     Column::prose("last_error"),
     Column::number("last_write_ms").wide(),
@@ -128,6 +129,7 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
             it.connections.into(),
             Cell::span(Some(it.idle_ms)),
             Cell::span(Some(it.throttled_ms).filter(|ms| *ms > 0)),
+            it.acks.map(acks_name).into(),
             Cell::shown(topics, shown),
             error.into(),
             Cell::span(it.last_write_ms),
@@ -136,6 +138,11 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
         ]);
     }
     listing
+}
+
+/// Returns `acks` as a producer's configuration has it.
+fn acks_name(code: i16) -> String {
+    if code < 0 { "all".to_owned() } else { code.to_string() }
 }
 
 /// Returns the bytes that the client's tenant holds for each purpose.

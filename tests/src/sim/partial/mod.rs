@@ -5,12 +5,15 @@
 
 mod backups;
 mod budgets;
+mod cuts;
 mod damage;
 mod full;
+mod handovers;
 mod histories;
 mod losses;
 mod queues;
 mod registry;
+mod shipper;
 mod sickness;
 mod stage;
 mod tiered_features;
@@ -53,6 +56,10 @@ pub enum PartialFailure {
     Registry,
     /// The workers of a share group fail, and an operator moves its leaders.
     Queues,
+    /// Leaders change as planned, while shippers write without idempotence.
+    Handovers,
+    /// Some links between the nodes fail, while clients reach all of them.
+    Cuts,
 }
 
 impl PartialFailure {
@@ -71,6 +78,8 @@ impl PartialFailure {
             Self::Backups => backups::CASES.len(),
             Self::Registry => registry::CASES,
             Self::Queues => queues::CASES,
+            Self::Handovers => handovers::CASES,
+            Self::Cuts => cuts::CASES,
         };
         cases as u64
     }
@@ -87,6 +96,8 @@ impl PartialFailure {
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
             Self::Queues => "a queue hands out work as its guide promises",
+            Self::Handovers => "a planned change of leader loses and doubles nothing",
+            Self::Cuts => "a cut keeps no client from a working leader, and costs few records",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
@@ -112,6 +123,8 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
             PartialFailure::Registry => Box::pin(registry::run(&mut stage, case)).await,
             PartialFailure::Queues => Box::pin(queues::run(&mut stage, case)).await,
+            PartialFailure::Handovers => Box::pin(handovers::run(&mut stage, case)).await,
+            PartialFailure::Cuts => Box::pin(cuts::run(&mut stage, case)).await,
             PartialFailure::TieredFeatures => {
                 Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
             }

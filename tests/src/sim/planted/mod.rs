@@ -5,6 +5,7 @@
 mod broker;
 mod cluster;
 mod journal;
+mod leadership;
 mod link;
 mod losses;
 mod pipelines;
@@ -46,6 +47,10 @@ pub enum By {
     Registry,
     /// Queues in which only workers fail.
     Queues,
+    /// Planned changes of leader.
+    Handovers,
+    /// Cuts between the nodes.
+    Cuts,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -95,6 +100,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         registry::FAULTS,
         queues::FAULTS_OF_RULES,
         cluster::FAULTS_OF_REASSIGNMENTS,
+        leadership::FAULTS,
     ]
     .into_iter()
     .flatten()

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use engine::controller::{
-    AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
-    RegisterBroker, ReplicasLost, UnregisterBroker,
+    AlterPartition, AlterReassignments, BrokerGone, CompleteHandovers, ElectLeaders, Heartbeat,
+    IsrChange, Reassign, RegisterBroker, ReplicasLost, SealedPartition, UnregisterBroker,
 };
 use engine::partition::{
     Fetch, IsrProposal, LeaderOffsets, Offsets, PartitionRequest, ProposalStatus, Reader,
@@ -143,11 +143,37 @@ impl World {
     pub(super) fn beat(&mut self, id: NodeId) -> Option<String> {
         let Process { serial, broker_epoch: epoch, .. } = *self.node(id).process.as_ref()?;
         let (want_fence, want_shut_down, read_only) = (false, false, false);
-        let beat = Heartbeat { id, epoch, caught_up: true, want_fence, want_shut_down, read_only };
+        let beat = Heartbeat {
+            id,
+            epoch,
+            caught_up: true,
+            want_fence,
+            is_stopping: false,
+            want_shut_down,
+            read_only,
+        };
         if self.control.call(beat).is_err() {
             self.node(id).process.as_mut()?.broker_epoch = self.register(id, serial);
         }
+        self.hand_over(id);
         Some(format!("broker {id}"))
+    }
+
+    /// Gives up the leadership if the broker's metadata names a successor. If that one lacks records,
+    /// this is a handover whose time limit has passed.
+    fn hand_over(&mut self, id: NodeId) -> Option<()> {
+        let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
+        let known = self.control.images[process.image].partition(TOPIC, PARTITION)?;
+        if known.successor.is_none() || !replica.seal(known.partition_epoch) {
+            return None;
+        }
+        let partitions = vec![SealedPartition {
+            topic_id: TOPIC_ID,
+            partition: PARTITION,
+            partition_epoch: known.partition_epoch,
+            caught_up: replica.caught_up_followers(),
+        }];
+        self.control.call(CompleteHandovers { id, epoch: process.broker_epoch, partitions }).ok()
     }
 
     /// Gives a broker a newer image, but not always the newest.

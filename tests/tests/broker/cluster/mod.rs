@@ -3,6 +3,7 @@
 mod console;
 mod group_features;
 mod guard_rails;
+mod leadership;
 mod links;
 mod mass_deletion;
 mod reassignments;

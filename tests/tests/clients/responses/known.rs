@@ -52,9 +52,9 @@ const KNOWN: &[(&str, &[Row])] = &[
         (ApiVersions, 3..=5, ["", "finalized_features_epoch", "*", "*"]),
         (DescribeQuorum, 0..=2, ["", "*.{high_watermark,log_end_offset}", "*", "*"]),
     ]),
-    ("Sapwood has six more topic settings.", &[
-        (CreateTopics, 5..=7, ["{,validation}", "*.configs[{deletion.protection,message.downconversion.enable,remote.backup.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
-        (DescribeConfigs, 0..=4, ["", "*.configs[{deletion.protection,message.downconversion.enable,remote.backup.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
+    ("Sapwood has seven more topic settings.", &[
+        (CreateTopics, 5..=7, ["{,validation}", "*.configs[{deletion.protection,message.downconversion.enable,min.acks,remote.backup.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
+        (DescribeConfigs, 0..=4, ["", "*.configs[{deletion.protection,message.downconversion.enable,min.acks,remote.backup.enable,retention.min.ms,retention.topic.bytes,write.caching}]", "present", "absent"]),
     ]),
     ("Sapwood has the settings and defaults of Kafka 4.4, but the reference for this version is Kafka 3.9.", &[
         (DescribeConfigs, 0..=0, ["", "*.configs[{errors.deadletterqueue.group.enable,max.decompressed.message.bytes,remote.copy.lag.*}]", "present", "absent"]),

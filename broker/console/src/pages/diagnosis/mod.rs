@@ -8,6 +8,7 @@ mod effects;
 mod tests;
 
 use client::health::{Condition, NodeFacts, Outage, UnavailableBroker, Voter, broker_name};
+use protocol::extension::PeerFailure;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
@@ -150,7 +151,7 @@ impl<'a> Diagnosis<'a> {
 
     fn status(&mut self, member: &Member) {
         let (severity, problem, advice) = match member.status {
-            Status::Up | Status::Down | Status::Silent => return,
+            Status::Up | Status::Down | Status::Silent | Status::Fenced => return,
             Status::Stopping => (
                 Severity::Notice,
                 "is stopping",
@@ -160,11 +161,6 @@ impl<'a> Diagnosis<'a> {
                 Severity::Degraded,
                 "cannot write, or other brokers cannot reach it",
                 "Check its disks, its advertised.listeners and the network.",
-            ),
-            Status::Fenced => (
-                Severity::Degraded,
-                "is running, but the controller has fenced it",
-                "Check its log, and its connection to the controllers.",
             ),
         };
         let name = broker_name(member.id, &member.address, member.rack.as_deref());
@@ -254,16 +250,23 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
         observer: format!("node {}", snapshot.here),
         broker_count: snapshot.members.len(),
         lacks_controller: snapshot.controller.is_none(),
+        controller: snapshot.controller,
         ..NodeFacts::default()
     };
     for member in &snapshot.members {
-        if matches!(member.status, Status::Down | Status::Silent) {
+        for (broker, reason) in member.report.iter().flat_map(|report| &report.peer_failures) {
+            let failure =
+                PeerFailure { broker: *broker, is_login_refused: false, reason: reason.clone() };
+            facts.peer_failures.entry(member.id).or_default().push(failure);
+        }
+        if matches!(member.status, Status::Down | Status::Silent | Status::Fenced) {
             let since = member.fenced_since.filter(|_| member.status == Status::Down);
             facts.unavailable.push(UnavailableBroker {
                 id: member.id,
                 address: member.address.clone(),
                 rack: member.rack.as_deref().map(str::to_owned),
-                is_fenced: snapshot.controller.is_some() && member.status == Status::Down,
+                is_fenced: snapshot.controller.is_some() && member.status != Status::Silent,
+                responds: member.status == Status::Fenced,
                 fenced_since: since.map(|at| words::time(at, snapshot.taken)),
             });
         }

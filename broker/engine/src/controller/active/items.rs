@@ -36,7 +36,7 @@ pub(super) fn count(request: &Request, controller: &Controller) -> usize {
             controller.image.partition_count(it.id).unwrap_or(1) + reviewed()
         }
         Request::UpdateRemoteLogs(it) => it.proposals.len(),
-        Request::QueuesAtWork(it) => it.held.len() + it.released.len(),
+        Request::CompleteHandovers(it) => it.partitions.len(),
         Request::AlterPartition(it) => it.partitions.len(),
         Request::ElectLeaders(it) => it.partitions.as_ref().map_or(all_partitions, Vec::len),
         Request::AlterReassignments(it) => it.partitions.len(),

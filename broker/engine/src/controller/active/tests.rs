@@ -69,6 +69,7 @@ fn heartbeat(id: i32) -> Heartbeat {
         epoch,
         caught_up: true,
         want_fence: false,
+        is_stopping: false,
         want_shut_down: false,
         read_only: false,
     }

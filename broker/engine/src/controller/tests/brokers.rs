@@ -112,6 +112,7 @@ fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
         epoch,
         caught_up,
         want_fence: false,
+        is_stopping: false,
         want_shut_down: false,
         read_only: false,
     };
@@ -119,26 +120,6 @@ fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
     assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
     let stale = Heartbeat { epoch: 0, ..beat(true) };
     assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
-}
-
-#[test]
-fn a_broker_may_shut_down_after_its_leaderships_have_moved() {
-    let mut harness = Harness::with_brokers(&[1, 2]);
-    let mut topic = harness.new_topic("logs", -1, -1);
-    topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2]))];
-    harness.create_one(topic).expect("created");
-    let stop = Heartbeat {
-        id: NodeId(1),
-        epoch: 1,
-        caught_up: true,
-        want_fence: false,
-        want_shut_down: true,
-        read_only: false,
-    };
-    let reply = harness.call(stop).expect("a current epoch");
-    assert!(reply.should_shut_down);
-    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
-    assert!(harness.call(stop).expect("a current epoch").fenced);
 }
 
 #[test]
@@ -242,8 +223,15 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
             stage.call(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
         }
         let (id, want_fence, want_shut_down, read_only) = (NodeId(1), false, false, false);
-        let beat =
-            Heartbeat { id, epoch: 1, caught_up: true, want_fence, want_shut_down, read_only };
+        let beat = Heartbeat {
+            id,
+            epoch: 1,
+            caught_up: true,
+            want_fence,
+            is_stopping: false,
+            want_shut_down,
+            read_only,
+        };
         stage.call(beat).expect("a current epoch");
         stage.controller.image().brokers().get(id).expect("it is registered").takes_records()
     };
@@ -270,14 +258,13 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         epoch: 1,
         caught_up: true,
         want_fence: false,
+        is_stopping: false,
         want_shut_down: false,
         read_only,
     };
     assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
-    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)), "it is not drained yet");
-    let topics = harness.controller.image().topics().iter();
-    let partitions = topics.map(|it| ((it.id, PartitionIndex(0)), Condition::Full)).collect();
-    assert_eq!(harness.call(ReplicaConditions { id: NodeId(1), epoch: 1, partitions }), Ok(()));
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)), "it has to hand over");
+    harness.hand_over("logs");
     harness.leaders_react();
     let stands = |topic| {
         let partition = harness.partition(topic, 0);
@@ -314,7 +301,8 @@ fn partitions_of_a_failed_disk_are_led_by_another_in_sync_replica() {
     let topic = harness.controller.image().topic("both").expect("it exists").id;
     let partitions =
         (0..3).map(|index| ((topic, PartitionIndex(index)), Condition::Failed)).collect();
-    let failed = ReplicaConditions { id: NodeId(1), epoch: 1, partitions };
+    let failed =
+        ReplicaConditions { id: NodeId(1), epoch: 1, partitions, stalled_leaders: Vec::new() };
     for _again in 0..2 {
         assert_eq!(harness.call(failed.clone()), Ok(()));
         for index in 0..2 {

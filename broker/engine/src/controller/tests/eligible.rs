@@ -72,7 +72,15 @@ fn an_eligible_replica_replaces_a_leader_that_cannot_serve_but_not_a_full_one() 
         returns(&mut harness, 3);
         let topic = harness.controller.image().topic("logs").expect("it exists").id;
         let partitions = vec![((topic, PartitionIndex(0)), condition)];
-        assert_eq!(harness.call(ReplicaConditions { id: NodeId(1), epoch: 1, partitions }), Ok(()));
+        assert_eq!(
+            harness.call(ReplicaConditions {
+                id: NodeId(1),
+                epoch: 1,
+                partitions,
+                stalled_leaders: Vec::new()
+            }),
+            Ok(())
+        );
         assert_eq!(state(&harness), (Some(leader), nodes(&[leader]), nodes(&[4 - leader])));
     }
 }

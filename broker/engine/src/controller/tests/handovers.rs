@@ -1,108 +1,127 @@
-//! Tests of the moves that wait for share groups.
+//! Tests of planned changes of leader.
 
 use protocol::ids::TopicName;
 
+use super::partitions::{hear_from, reassign};
 use super::*;
 
-const FIRST: PartitionIndex = PartitionIndex(0);
-
-/// Three brokers, and a topic whose two partitions broker 1 leads. It has reported the first as held.
-fn stage() -> Harness {
+/// Returns three brokers, and a topic whose partition broker 1 leads.
+fn led_by_1() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
-    let assignments = (0..2).map(|index| (PartitionIndex(index), nodes(&[1, 2, 3]))).collect();
-    let topic = NewTopic { assignments, ..harness.new_topic("jobs", -1, -1) };
-    harness.create_one(topic).expect("created");
-    assert!(!is_named(&mut harness, 1, |_| {}));
+    harness.create_on("logs", &[1, 2, 3]);
     harness
 }
 
-/// Sends a report of broker 1, and returns whether the reply names a partition.
-fn is_named(harness: &mut Harness, number: u64, change: fn(&mut QueuesAtWork)) -> bool {
-    let held = vec![(harness.controller.image().topic("jobs").expect("it exists").id, FIRST)];
-    let (id, released) = (NodeId(1), Vec::new());
-    let mut report = QueuesAtWork { id, epoch: 1, number, held, released, is_stopping: false };
-    change(&mut report);
-    !harness.call(report).expect("a current epoch").is_empty()
-}
-
-fn release(report: &mut QueuesAtWork) {
-    report.released = std::mem::take(&mut report.held);
-}
-
-fn reassign(harness: &mut Harness, replicas: &[i32]) {
-    let one = Reassign { topic: "jobs".into(), partition: FIRST, replicas: Some(nodes(replicas)) };
-    let request = AlterReassignments { partitions: vec![one], may_change_factor: true };
-    assert_eq!(harness.call(request), [Ok(())]);
-}
-
 /// Asks for broker 2 as the leader, and returns whether the election is pending.
-fn elect(harness: &mut Harness) -> bool {
-    reassign(harness, &[2, 1, 3]);
-    let partitions = Some(vec![("jobs".into(), FIRST)]);
+fn elect_2(harness: &mut Harness) -> bool {
+    assert_eq!(reassign(harness, Some(&[2, 1, 3])), Ok(()));
+    let partitions = Some(vec![("logs".into(), PartitionIndex(0))]);
     harness.call(ElectLeaders { partitions })[0].is_pending()
 }
 
-fn leaders(harness: &Harness) -> [i32; 2] {
-    [0, 1].map(|index| harness.partition("jobs", index).leader.map_or(-1, NodeId::get))
+/// Returns whether a broker that wants to shut down may do so.
+fn may_shut_down(harness: &mut Harness, id: i32) -> bool {
+    let request = Heartbeat { is_stopping: true, want_shut_down: true, ..harness.heartbeat(id) };
+    harness.call(request).expect("a current epoch").should_shut_down
+}
+
+fn leader_and_successor(harness: &Harness) -> (Option<i32>, Option<i32>) {
+    let partition = harness.partition("logs", 0);
+    (partition.leader.map(NodeId::get), partition.successor.map(NodeId::get))
 }
 
 #[test]
-fn an_election_is_announced_once_and_made_when_the_partition_is_released() {
-    let mut harness = stage();
-    assert!(elect(&mut harness));
-    assert_eq!(harness.partition("jobs", 0).partition_epoch, 2, "the order, and the announcement");
+fn an_election_waits_for_the_leader_even_under_a_new_controller() {
+    let mut harness = led_by_1();
+    assert!(elect_2(&mut harness));
     let records = harness.log.len();
-    assert!(elect(&mut harness) && is_named(&mut harness, 3, |_| {}));
-    assert!(is_named(&mut harness, 2, release), "a delayed report is ignored");
-    assert_eq!(harness.log.len(), records);
-    assert!(!is_named(&mut harness, 4, release));
-    assert_eq!(leaders(&harness), [2, 1]);
+    assert!(elect_2(&mut harness));
+    assert_eq!(harness.log.len(), records, "a repeated election changes nothing");
+    let snapshot = harness.controller.image().to_records();
+    harness.controller = harness.controller.restart_from(Image::default().apply(&snapshot));
+    harness.tick();
+    assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)));
+    harness.hand_over("logs");
+    assert_eq!(leader_and_successor(&harness), (Some(2), None));
 }
 
 #[test]
-fn a_released_partition_stays_named_until_its_reassignment_has_ended() {
-    let mut harness = stage();
-    reassign(&mut harness, &[2, 3]);
-    assert!(is_named(&mut harness, 2, release), "no new replica has proven that it is alive");
-    let (id, want_fence, want_shut_down, read_only) = (NodeId(2), false, false, false);
-    let beat = Heartbeat { id, epoch: 2, caught_up: true, want_fence, want_shut_down, read_only };
-    harness.call(beat).expect("a current epoch");
-    assert_eq!(leaders(&harness), [2, 1]);
-    assert!(!is_named(&mut harness, 3, release));
+fn a_seal_of_an_earlier_partition_epoch_is_ignored() {
+    let mut harness = led_by_1();
+    assert!(elect_2(&mut harness));
+    let delayed = harness.sealed("logs", &[2, 3]);
+    harness.call(BrokerGone { id: NodeId(3), epoch: 3 }).expect("a current epoch");
+    harness.leaders_react();
+    assert_eq!(harness.call(delayed), Ok(()));
+    assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)), "it may have appended since");
 }
 
 #[test]
-fn a_move_that_has_become_impossible_is_no_longer_named() {
-    let mut harness = stage();
-    assert!(elect(&mut harness));
+fn after_the_time_limit_only_a_stop_moves_to_a_successor_that_lacks_records() {
+    for (is_stop, caught_up, leader) in [(false, &[3][..], 1), (true, &[3], 3), (true, &[], 2)] {
+        let mut harness = led_by_1();
+        if is_stop {
+            assert!(!may_shut_down(&mut harness, 1));
+        } else {
+            assert!(elect_2(&mut harness));
+        }
+        let overdue = harness.sealed("logs", caught_up);
+        assert_eq!(harness.call(overdue), Ok(()));
+        assert_eq!(leader_and_successor(&harness), (Some(leader), None), "{caught_up:?}");
+    }
+}
+
+#[test]
+fn a_reassignment_removes_the_leader_only_after_its_handover() {
+    let mut harness = led_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
+    hear_from(&mut harness, 2);
+    assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)));
+    harness.hand_over("logs");
+    hear_from(&mut harness, 2);
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
+}
+
+#[test]
+fn a_handover_ends_when_its_reassignment_is_cancelled_or_its_successor_fails() {
+    let mut harness = led_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
+    hear_from(&mut harness, 2);
+    assert_eq!(reassign(&mut harness, Some(&[1, 2, 3])), Ok(()));
+    assert_eq!(leader_and_successor(&harness), (Some(1), None));
+    assert!(elect_2(&mut harness));
     harness.call(BrokerGone { id: NodeId(2), epoch: 2 }).expect("a current epoch");
-    assert!(!is_named(&mut harness, 2, |_| {}));
+    assert_eq!(leader_and_successor(&harness), (Some(1), None));
 }
 
 #[test]
 fn a_failure_does_not_wait() {
-    let mut harness = stage();
+    let mut harness = led_by_1();
+    assert!(elect_2(&mut harness));
     harness.call(BrokerGone { id: NodeId(1), epoch: 1 }).expect("a current epoch");
-    assert_eq!(leaders(&harness), [2, 2]);
+    assert_eq!(leader_and_successor(&harness), (Some(2), None));
 }
 
 #[test]
-fn a_stopping_broker_leads_only_the_partitions_that_it_holds() {
-    let mut harness = stage();
-    is_named(&mut harness, 2, |it| it.is_stopping = true);
-    assert_eq!(leaders(&harness), [1, 2]);
-    is_named(&mut harness, 3, |it| (it.is_stopping, it.held) = (true, Vec::new()));
-    assert_eq!(leaders(&harness), [2, 2]);
+fn a_broker_may_shut_down_after_its_handovers() {
+    let mut harness = led_by_1();
+    harness.create_on("single", &[1]);
+    harness.create_on(TopicName::SHARE_GROUP_STATE, &[1, 2]);
+    assert!(!may_shut_down(&mut harness, 1));
+    let internal = harness.partition(TopicName::SHARE_GROUP_STATE, 0);
+    assert_eq!(internal.leader, Some(NodeId(2)), "it needs no handover");
+    harness.hand_over("logs");
+    assert!(may_shut_down(&mut harness, 1));
+    assert_eq!(harness.partition("single", 0).leader, None);
 }
 
 #[test]
-fn a_new_controller_waits_half_a_session_for_reports() {
-    let mut harness = stage();
-    harness.create(TopicName::SHARE_GROUP_STATE, 1, 1);
-    harness.controller = harness.controller.restart_from(harness.controller.image().clone());
-    assert!(elect(&mut harness));
-    harness.later(Options::default().session_timeout / 2);
-    assert_eq!(harness.controller.wake_at(), Some(harness.now.instant));
-    harness.tick();
-    assert_eq!(leaders(&harness), [2, 1]);
+fn two_brokers_that_stop_together_do_not_hand_over_to_each_other_forever() {
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    harness.create_on("logs", &[1, 2]);
+    assert!(!may_shut_down(&mut harness, 1));
+    assert!(!may_shut_down(&mut harness, 2));
+    harness.hand_over("logs");
+    assert!(may_shut_down(&mut harness, 1));
+    assert!(may_shut_down(&mut harness, 2));
 }

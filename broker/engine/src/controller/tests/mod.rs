@@ -10,6 +10,7 @@ mod lists;
 mod partitions;
 mod remote;
 mod schemas;
+mod stalled_fetches;
 mod topics;
 mod uploads;
 
@@ -125,6 +126,47 @@ impl Harness {
                 outcomes.into_iter().for_each(|outcome| drop(outcome.expect("the ISR shrinks")));
             }
         }
+    }
+
+    /// Creates a topic with one partition, which the first of these replicas leads.
+    pub(super) fn create_on(&mut self, name: &str, replicas: &[i32]) {
+        let mut topic = self.new_topic(name, -1, -1);
+        topic.assignments = vec![(PartitionIndex(0), nodes(replicas))];
+        self.create_one(topic).expect("created");
+    }
+
+    /// Returns the heartbeat of a healthy broker.
+    pub(super) fn heartbeat(&self, id: i32) -> Heartbeat {
+        let id = NodeId(id);
+        Heartbeat {
+            id,
+            epoch: self.controller.image().brokers().get(id).expect("registered").epoch,
+            caught_up: true,
+            want_fence: false,
+            is_stopping: false,
+            want_shut_down: false,
+            read_only: false,
+        }
+    }
+
+    /// Returns the request with which the leader of a topic's first partition ends its handover.
+    pub(super) fn sealed(&self, topic: &str, caught_up: &[i32]) -> CompleteHandovers {
+        let partition = self.partition(topic, 0);
+        let leader = self.heartbeat(partition.leader.expect("it has a leader").get());
+        let sealed = SealedPartition {
+            topic_id: self.controller.image().topic(topic).expect("it exists").id,
+            partition: PartitionIndex(0),
+            partition_epoch: partition.partition_epoch,
+            caught_up: nodes(caught_up),
+        };
+        CompleteHandovers { id: leader.id, epoch: leader.epoch, partitions: vec![sealed] }
+    }
+
+    /// Plays the role of the leader of a topic's first partition, whose successor has caught up.
+    pub(super) fn hand_over(&mut self, topic: &str) {
+        let successor = self.partition(topic, 0).successor.expect("a handover has begun");
+        let request = self.sealed(topic, &[successor.get()]);
+        self.call(request).expect("a current epoch");
     }
 
     pub(super) fn partition(&self, topic: &str, partition: i32) -> Partition {

@@ -156,7 +156,7 @@ fn a_fenced_broker_cannot_join_the_isr() {
 fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
     let mut harness = led_by_1();
     fence(&mut harness, 2);
-    let back = heartbeat(&harness, 2);
+    let back = harness.heartbeat(2);
     harness.call(back).expect("a current epoch");
     let widen = proposal(&harness, &[1, 2]);
     harness.later(Duration::from_secs(60));
@@ -170,27 +170,14 @@ fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
     assert!(propose(&mut harness, 1, widen).is_ok());
 }
 
-fn heartbeat(harness: &Harness, id: i32) -> Heartbeat {
-    let id = NodeId(id);
-    let epoch = harness.controller.image().brokers().get(id).expect("registered").epoch;
-    Heartbeat {
-        id,
-        epoch,
-        caught_up: true,
-        want_fence: false,
-        want_shut_down: false,
-        read_only: false,
-    }
-}
-
 /// Sends a heartbeat of a healthy broker.
 pub(super) fn hear_from(harness: &mut Harness, id: i32) {
-    let request = heartbeat(harness, id);
+    let request = harness.heartbeat(id);
     assert!(!harness.call(request).expect("a current epoch").fenced);
 }
 
 fn fence(harness: &mut Harness, id: i32) {
-    let request = Heartbeat { want_fence: true, ..heartbeat(harness, id) };
+    let request = Heartbeat { want_fence: true, ..harness.heartbeat(id) };
     assert!(harness.call(request).expect("a current epoch").fenced);
     harness.leaders_react();
 }
@@ -203,14 +190,14 @@ fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2, 3]))];
     harness.create_one(topic).expect("created");
     for id in [1, 2, 3] {
-        let request = Heartbeat { want_fence: true, ..heartbeat(&harness, id) };
+        let request = Heartbeat { want_fence: true, ..harness.heartbeat(id) };
         assert!(harness.call(request).expect("a current epoch").fenced);
     }
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[1, 2, 3])[..]));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, true) };
     harness.call(again).expect("registered again");
-    let back = heartbeat(&harness, 2);
+    let back = harness.heartbeat(2);
     assert!(!harness.call(back).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
 }
@@ -242,13 +229,15 @@ fn old_replicas_stay_until_the_new_ones_are_alive_and_in_sync() {
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
     let widen = proposal(&harness, &[1, 2]);
     propose(&mut harness, 1, widen).expect("2 has caught up");
-    let request = Heartbeat { want_fence: true, ..heartbeat(&harness, 2) };
+    let request = Heartbeat { want_fence: true, ..harness.heartbeat(2) };
     harness.call(request).expect("a current epoch");
     let widen = proposal(&harness, &[1, 2, 3]);
     propose(&mut harness, 1, widen).expect("3 has caught up");
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "2 is down");
-    let back = heartbeat(&harness, 2);
+    let back = harness.heartbeat(2);
     harness.call(back).expect("a current epoch");
+    harness.hand_over("logs");
+    hear_from(&mut harness, 2);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
 }
 
@@ -263,7 +252,7 @@ fn a_replica_that_lost_records_leaves_the_isr_even_if_it_is_the_last_one() {
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(1, true) };
     let epoch = harness.call(again).expect("registered again");
     assert_eq!(harness.call(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
-    let back = heartbeat(&harness, 1);
+    let back = harness.heartbeat(1);
     harness.call(back).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[])[..]));
@@ -280,10 +269,10 @@ fn a_fenced_leader_is_replaced_from_the_isr_which_always_keeps_its_last_replica(
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (None, LeaderEpoch(2)));
     assert_eq!(*partition.isr, nodes(&[2]), "only broker 2 is known to be complete");
-    let back = heartbeat(&harness, 1);
+    let back = harness.heartbeat(1);
     assert!(!harness.call(back).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, None, "broker 1 may lack records");
-    let back = heartbeat(&harness, 2);
+    let back = harness.heartbeat(2);
     harness.call(back).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(3)));
@@ -312,11 +301,12 @@ fn the_preferred_replica_is_elected_if_it_is_in_sync() {
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::ElectionNotNeeded);
     fence(&mut harness, 1);
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::PreferredLeaderNotAvailable);
-    let back = heartbeat(&harness, 1);
+    let back = harness.heartbeat(1);
     harness.call(back).expect("a current epoch");
     let widen = proposal(&harness, &[2, 1]);
     propose(&mut harness, 2, widen).expect("the ISR expands");
-    assert_eq!(elect_preferred(&mut harness), Ok(()));
+    assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::RequestTimedOut, "it is pending");
+    harness.hand_over("logs");
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
     let unknown = ElectLeaders { partitions: Some(vec![("x".into(), PartitionIndex(0))]) };
     assert_eq!(code(harness.call(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
@@ -409,9 +399,11 @@ fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "3 has not");
     let widen = proposal(&harness, &[1, 2, 3]);
     propose(&mut harness, 1, widen).expect("3 has caught up");
+    harness.hand_over("logs");
+    hear_from(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3])[..], &nodes(&[2, 3])[..]));
-    assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
+    assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(2)));
     assert!(partition.reassignment.is_none());
 }
 
@@ -430,7 +422,7 @@ fn coordinator_topics_get_more_replicas_when_brokers_join() {
     }
     for id in [2, 3, 4] {
         harness.call(registration(id, true)).expect("registered");
-        let serves = heartbeat(&harness, id);
+        let serves = harness.heartbeat(id);
         harness.call(serves).expect("a current epoch");
     }
     for (name, copies) in names.into_iter().zip([3, 2]) {
@@ -494,6 +486,8 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
     hear_from(&mut harness, 2);
+    harness.hand_over("logs");
+    hear_from(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 
@@ -504,6 +498,8 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
     let widen = proposal(&harness, &[2, 1]);
     propose(&mut harness, 1, widen).expect("2 has caught up");
+    harness.hand_over("logs");
+    hear_from(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 }
@@ -535,6 +531,10 @@ fn a_reassignment_waits_for_a_lagging_replica_only_if_it_would_leave_too_few_cop
             let change = proposal(harness, &isr);
             propose(harness, 1, change).expect("a valid ISR");
             (1..=4).for_each(|id| hear_from(harness, id));
+            if harness.partition("logs", 0).successor.is_some() {
+                harness.hand_over("logs");
+                (1..=4).for_each(|id| hear_from(harness, id));
+            }
         };
         set_isr(&mut harness, &|id| isr.contains(id));
         assert_eq!(reassign(&mut harness, Some(target)), Ok(()));
@@ -573,7 +573,7 @@ fn a_growing_internal_topic_replaces_an_unregistered_broker() {
     assert_eq!(harness.call(UnregisterBroker { id: NodeId(2) }), Ok(()));
     for id in [3, 4] {
         harness.call(registration(id, true)).expect("registered");
-        harness.call(heartbeat(&harness, id)).expect("unfenced");
+        harness.call(harness.heartbeat(id)).expect("unfenced");
     }
     let reassignment = harness.partition(TOPIC, 0).reassignment;
     assert_eq!(*reassignment.adding, *nodes(&[3, 4]));

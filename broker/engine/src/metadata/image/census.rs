@@ -73,17 +73,20 @@ pub enum Anomaly {
     HasEligible,
     /// A reassignment is in progress.
     Reassigning,
+    /// Its leader is handing it over to a successor.
+    HandingOver,
 }
 
 impl Anomaly {
     fn of(partition: &Partition) -> impl Iterator<Item = Self> {
-        let Partition { replicas, isr, leader, eligible, reassignment, .. } = partition;
+        let Partition { replicas, isr, leader, eligible, reassignment, successor, .. } = partition;
         let all = [
             (Self::Leaderless, leader.is_none()),
             (Self::NotPreferred, *leader != replicas.first().copied()),
             (Self::UnderReplicated, !replicas.iter().all(|id| isr.contains(id))),
             (Self::HasEligible, !eligible.is_empty()),
             (Self::Reassigning, !reassignment.is_none()),
+            (Self::HandingOver, successor.is_some()),
         ];
         all.into_iter().filter_map(|(anomaly, applies)| applies.then_some(anomaly))
     }

@@ -11,6 +11,7 @@ impl Image {
     /// - A partition's replicas are distinct, and include its ISR. The ISR is empty only if its last member has lost its disks.
     /// - Eligible replicas are replicas, too, but not in the ISR.
     /// - A leader is in the ISR, and its broker is alive.
+    /// - The successor in a handover is a follower of a leader.
     /// - No broker epoch is higher than the last one that was assigned.
     /// - A remote log belongs to a partition that exists or is in the trash. Its spans ascend, and end after its start.
     /// - The census, and the partitions that count toward quotas, agree with a scan.
@@ -77,6 +78,10 @@ impl Image {
         let is_beside = |id| distinct.contains(id) && !partition.isr.contains(id);
         if !partition.eligible.iter().all(is_beside) {
             return Some("an eligible leader replica is in sync or not a replica");
+        }
+        let follows = |id| distinct.contains(&id) && partition.leader.is_some_and(|it| it != id);
+        if !partition.successor.is_none_or(follows) {
+            return Some("the successor is not a follower");
         }
         let leader = partition.leader?;
         if !partition.isr.contains(&leader) {

@@ -95,6 +95,7 @@ impl Image {
             Record::RemoveTopic(record) => self.purge_topic(record.id),
             Record::Partition(record) => self.add_partition(record),
             Record::PartitionChange(record) => self.topics.change_partition(record),
+            Record::Handover(record) => self.topics.set_successor(record),
             Record::Config(record) => self.configs.fold(record),
             Record::Broker(record) => self.brokers.register(record),
             Record::BrokerChange(record) => self.brokers.change(record),

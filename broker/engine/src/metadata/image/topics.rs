@@ -12,7 +12,9 @@ use super::census::{Anomaly, Census};
 use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
 use crate::metadata::map::{Change, ChunkedMap};
-use crate::metadata::record::{PartitionChangeRecord, PartitionRecord, Record, TopicRecord};
+use crate::metadata::record::{
+    HandoverRecord, PartitionChangeRecord, PartitionRecord, Record, TopicRecord,
+};
 
 /// The number of leader epochs that a cluster skips after it has lost metadata. With a reused epoch, a replica or a client that has
 /// survived would not notice that its log has diverged from the leader's.
@@ -154,12 +156,23 @@ impl Topics {
     }
 
     pub(super) fn change_partition(&mut self, record: &PartitionChangeRecord) {
-        let (topic, census) = self.topic_mut(record.topic_id);
+        self.update(record.topic_id, record.partition, |partition| partition.change(record));
+    }
+
+    pub(super) fn set_successor(&mut self, record: &HandoverRecord) {
+        self.update(record.topic_id, record.partition, |partition| {
+            partition.successor = record.successor;
+            partition.partition_epoch = record.partition_epoch;
+        });
+    }
+
+    fn update(&mut self, id: TopicId, index: PartitionIndex, change: impl FnOnce(&mut Partition)) {
+        let (topic, census) = self.topic_mut(id);
         let name = topic.name.clone();
-        let partition = topic.partition_mut(record.partition);
-        census.remove(&name, record.partition, partition);
-        partition.change(record);
-        census.add(&name, record.partition, partition);
+        let partition = topic.partition_mut(index);
+        census.remove(&name, index, partition);
+        change(partition);
+        census.add(&name, index, partition);
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
@@ -215,6 +228,16 @@ impl Topic {
         records.push(TopicRecord { id: self.id, name: self.name.clone() }.into());
         let rows = self.numbered().map(|(index, partition)| partition.record(self.id, index));
         records.extend(rows.map(Record::from));
+        for (index, partition) in self.numbered() {
+            if partition.successor.is_some() {
+                records.push(Record::Handover(HandoverRecord {
+                    topic_id: self.id,
+                    partition: index,
+                    partition_epoch: partition.partition_epoch,
+                    successor: partition.successor,
+                }));
+            }
+        }
     }
 }
 
@@ -235,6 +258,8 @@ pub struct Partition {
     pub eligible: Arc<[NodeId]>,
     /// The replicas that are being added or removed.
     pub reassignment: Reassignment,
+    /// The follower to which the leader is handing the partition over, during a planned change.
+    pub successor: Option<NodeId>,
 }
 
 impl Partition {
@@ -285,17 +310,22 @@ impl Partition {
             partition_epoch: record.partition_epoch,
             eligible: record.eligible.clone(),
             reassignment: record.reassignment.clone(),
+            successor: None,
         }
     }
 
     fn change(&mut self, record: &PartitionChangeRecord) {
         if let Some(replicas) = &record.replicas {
             self.replicas = replicas.clone();
+            self.successor = self.successor.filter(|id| replicas.contains(id));
         }
         if let Some(isr) = &record.isr {
             self.isr = isr.clone();
         }
         if let Some(change) = &record.leader {
+            if change.leader != self.leader {
+                self.successor = None;
+            }
             self.leader = change.leader;
             self.leader_epoch = change.epoch;
         }

@@ -252,6 +252,7 @@ impl Image {
         let epoch = self.trash.history(id).map_or(LeaderEpoch(0), |history| history.state.epoch);
         for partition in topic.partitions.iter_mut().map(Arc::make_mut) {
             partition.leader = None;
+            partition.successor = None;
             partition.leader_epoch = LeaderEpoch(partition.leader_epoch.get() + 1).max(epoch);
             partition.partition_epoch += 1;
         }

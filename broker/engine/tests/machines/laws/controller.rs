@@ -88,13 +88,27 @@ fn request() -> impl Strategy<Value = Request> {
             RegisterBroker { incarnation, ..registration(id, fenced) }.into()
         }),
         3 => (1i32..4, 1i64..8, any::<[bool; 4]>()).prop_map(|(id, epoch, [caught_up, want_fence, stop, read_only])| {
-            let (id, want_shut_down) = (NodeId(id), stop && want_fence);
-            Heartbeat { id, epoch, caught_up, want_fence, want_shut_down, read_only }.into()
+            let want_shut_down = stop && want_fence;
+            Heartbeat { id: NodeId(id), epoch, caught_up, want_fence, is_stopping: stop, want_shut_down, read_only }.into()
         }),
         1 => (1i32..4, 1i64..8, 0u8..6, 0u8..8).prop_map(|(id, epoch, number, topic)| {
             let topic = id_of(number, topic);
             let partitions = (0..3).map(|index| ((topic, PartitionIndex(index)), Condition::Failed)).collect();
-            ReplicaConditions { id: NodeId(id), epoch, partitions }.into()
+            ReplicaConditions { id: NodeId(id), epoch, partitions, stalled_leaders: Vec::new() }.into()
+        }),
+        1 => (1i32..4, 1i64..8, 1i32..4).prop_map(|(id, epoch, leader)| {
+            let stalled_leaders = (1..8).map(|epoch| (NodeId(leader), epoch)).collect();
+            ReplicaConditions { id: NodeId(id), epoch, partitions: Vec::new(), stalled_leaders }.into()
+        }),
+        3 => (1i32..4, 1i64..8, 0u8..6, 1i32..4).prop_map(|(id, epoch, number, caught_up)| {
+            let mut partitions = Vec::new();
+            for topic_id in (0..8).map(|topic| id_of(number, topic)) {
+                for partition_epoch in 0..4 {
+                    let caught_up = vec![NodeId(caught_up)];
+                    partitions.push(SealedPartition { topic_id, partition: PartitionIndex(0), partition_epoch, caught_up });
+                }
+            }
+            CompleteHandovers { id: NodeId(id), epoch, partitions }.into()
         }),
         1 => (1i32..4).prop_map(|id| UnregisterBroker { id: NodeId(id) }.into()),
         1 => (1i32..4, 1i64..8).prop_map(|(id, broker_epoch)| {

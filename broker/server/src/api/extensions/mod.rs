@@ -23,7 +23,7 @@ mod import_users;
 mod list_backups;
 mod list_clients;
 mod list_deleted_topics;
-mod list_refused_logins;
+mod list_peer_failures;
 mod predict_trim;
 mod probe_store;
 mod purge_deleted_topics;

@@ -164,7 +164,17 @@ fn coordinator(
         );
     }
     let image = broker.image();
-    let leader_id = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
+    let place = image.coordinator(&kind.topic(), &key).map(|(place, _)| place);
+    let partition = place.and_then(|place| image.partition(&place.topic, place.partition));
+    if let Some(redirect) = broker.peers.lease.redirect()
+        && partition.is_some_and(|partition| redirect.may_be_replaced(partition))
+    {
+        return failed(
+            ErrorCode::CoordinatorNotAvailable,
+            "This broker has lost contact with the controller; ask another one.",
+        );
+    }
+    let leader_id = partition.and_then(|partition| partition.leader);
     let is_available = || match kind {
         CoordinatorKind::Group => broker.coordinators.groups.is_available(&key),
         CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),

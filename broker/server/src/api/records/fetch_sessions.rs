@@ -272,7 +272,7 @@ mod tests {
             reader: Reader::Consumer(Isolation::ReadUncommitted),
             followers_serve: false,
             rack_peers: Vec::new(),
-            redirects_clients: false,
+            lease: engine::partition::Lease::Confirmed,
             permissions: None,
             links: None,
         };

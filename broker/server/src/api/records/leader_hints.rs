@@ -22,8 +22,9 @@ pub(super) struct LeaderHints {
     listener: Arc<str>,
     version: i16,
     endpoints: BTreeMap<NodeId, Endpoint>,
-    /// This broker's id, if it is cut off from the cluster: its partitions then have new leaders that it does not know about.
-    replaced: Option<NodeId>,
+    me: NodeId,
+    /// False if this broker's partitions may have new leaders that it does not know about.
+    is_confirmed: bool,
 }
 
 impl LeaderHints {
@@ -33,7 +34,8 @@ impl LeaderHints {
             listener: Arc::clone(listener),
             version,
             endpoints: BTreeMap::new(),
-            replaced: broker.peers.is_cut_off().then_some(broker.node_id),
+            me: broker.node_id,
+            is_confirmed: broker.peers.lease.current().is_confirmed(),
         }
     }
 
@@ -55,7 +57,7 @@ impl LeaderHints {
             _ => self.image.topic(name)?,
         };
         let partition = topic.partition(PartitionIndex(index))?;
-        let leader = partition.leader.filter(|leader| Some(*leader) != self.replaced)?;
+        let leader = partition.leader.filter(|leader| self.is_confirmed || *leader != self.me)?;
         let endpoint = self.image.brokers().get(leader)?.endpoint(&self.listener)?;
         self.endpoints.insert(leader, endpoint.clone());
         Some((BrokerId(leader.get()), partition.leader_epoch.get()))

@@ -185,7 +185,8 @@ fn listed(
     let is_tiered =
         topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);
     let partition = hosted.lock()?;
-    partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
+    let leader = partition.leader_under(&broker.peers.lease.for_reads())?;
+    leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
     let (listing, has_history) = (partition.list_offset(sought)?, partition.has_history());
     drop(partition);

@@ -1,9 +1,9 @@
 //! ElectLeaders (key 43): elects the preferred leaders, or an unclean leader where no in-sync replica is alive (KIP-460).
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use engine::controller::{self, ApiError, Election, SubmitError, UncleanElections};
+use engine::metadata::Image;
 use indexmap::IndexMap;
 use protocol::ids::{PartitionIndex, TopicPartition};
 use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
@@ -22,9 +22,6 @@ const PREFERRED: i8 = 0;
 
 /// The type of an unclean election, which may lose records. Version 0 does not have it.
 const UNCLEAN: i8 = 1;
-
-/// The interval at which a pending election is repeated, because a new controller does not know it.
-const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Api for ElectLeadersRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -86,27 +83,40 @@ impl Api for ElectLeadersRequest {
     }
 }
 
-/// Elects the preferred replicas. Waits until the deadline for elections that share groups hold up.
+/// Elects the preferred replicas, and waits for their handovers until the deadline.
 async fn elect_preferred(
     broker: &Broker,
     partitions: Option<Vec<(String, PartitionIndex)>>,
     deadline: Instant,
 ) -> Result<Vec<Election>, SubmitError> {
-    let elect = |partitions| broker.controller.submit(controller::ElectLeaders { partitions });
     let mut images = broker.controller.subscribe();
-    let mut elections = elect(partitions).await?;
-    while Instant::now() < deadline && elections.iter().any(Election::is_pending) {
-        let repeat_at = deadline.min(Instant::now() + REPEAT_INTERVAL);
-        drop(timeout_at(repeat_at, images.changed()).await);
-        let pending = Vec::from_iter(elections.iter_mut().filter(|it| it.is_pending()));
-        let names = pending.iter().map(|it| (it.topic.clone(), it.partition)).collect();
-        let Ok(Ok(repeated)) = timeout_at(deadline, elect(Some(names))).await else { break };
-        for (election, Election { outcome, .. }) in pending.into_iter().zip(repeated) {
-            let is_done = |why: &ApiError| why.code == ErrorCode::ElectionNotNeeded;
-            election.outcome = outcome.or_else(|why| is_done(&why).then_some(()).ok_or(why));
+    // This returns once the local metadata has the handovers.
+    let mut elections = broker.controller.submit(controller::ElectLeaders { partitions }).await?;
+    loop {
+        let image = broker.image();
+        for election in elections.iter_mut().filter(|election| election.is_pending()) {
+            conclude(election, &image);
+        }
+        if !elections.iter().any(Election::is_pending)
+            || !matches!(timeout_at(deadline, images.changed()).await, Ok(Ok(())))
+        {
+            return Ok(elections);
         }
     }
-    Ok(elections)
+}
+
+/// Sets the outcome of a pending election if its handover has ended.
+fn conclude(election: &mut Election, image: &Image) {
+    let Some(partition) = image.partition(&election.topic, election.partition) else {
+        *election = unknown(election.topic.clone(), election.partition);
+        return;
+    };
+    if partition.leader == partition.replicas.first().copied() {
+        election.outcome = Ok(());
+    } else if partition.successor.is_none() {
+        let message = "the preferred replica has failed, or has not caught up with the leader within broker.session.timeout.ms";
+        election.outcome = Err(ApiError::new(ErrorCode::PreferredLeaderNotAvailable, message));
+    }
 }
 
 /// Elects the live replicas with the longest logs.

@@ -3,11 +3,12 @@
 //! A topic that does not exist is created if the client and `auto.create.topics.enable` allow it.
 //! The response then waits until the new topic accepts writes, so that the client need not retry.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::{Image, Partition, Topic};
 use protocol::acl::CLUSTER_NAME;
-use protocol::ids::{NodeId, TopicId, TopicName};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
@@ -25,6 +26,7 @@ use crate::api::meter::Meter;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
+use crate::peers::lease::Redirect;
 use crate::peers::recently_failed::SUSPICION;
 
 /// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
@@ -266,15 +268,15 @@ fn to_response(
         .with_brokers(brokers(
             image,
             listener,
-            &broker.peers.recently_failed.listed(broker.platform.clock.instant()),
+            &broker.peers.recently_failed.listed(image, broker.platform.clock.instant()),
         ))
         .with_cluster_id(Some(wire(&broker.cluster_id)))
         .with_controller_id(BrokerId(broker.node_id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
     unlisted::hide_leaders(image, listener, version, &mut response);
-    if broker.peers.redirects_clients() {
-        redirect_clients(BrokerId(broker.node_id.get()), &mut response);
+    if let Some(redirect) = broker.peers.lease.redirect() {
+        redirect_clients(&redirect, image, &mut response);
     }
     if version == 0 {
         unlisted::hide_replicas(&mut response);
@@ -282,17 +284,30 @@ fn to_response(
     response
 }
 
-/// Reports this broker as fenced, as the controllers would, so that the client asks another broker for the new leaders. A partition with no
-/// other in-sync replica cannot have a new leader, so a client that asks only for such partitions is not redirected.
-fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
-    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-    let mut is_replaced = false;
-    for led in partitions.filter(|one| one.leader_id == me && one.isr_nodes.len() > 1) {
-        led.error_code = ErrorCode::LeaderNotAvailable.code();
-        led.leader_id = BrokerId(-1);
-        is_replaced = true;
+/// Omits the leaders that may have been replaced, and the brokers on this side of the cut, so that
+/// the client asks the other side. It names no new leader, because it does not know that one's epoch.
+fn redirect_clients(redirect: &Redirect, image: &Image, response: &mut MetadataResponse) {
+    let mut has_replaced = false;
+    let mut leaders = BTreeSet::new();
+    for topic in &mut response.topics {
+        let Some(known) = image.topics().by_id(TopicId(topic.topic_id)) else { continue };
+        for listed in &mut topic.partitions {
+            let partition = known.partition(PartitionIndex(listed.partition_index));
+            if partition.is_some_and(|partition| redirect.may_be_replaced(partition)) {
+                listed.error_code = ErrorCode::LeaderNotAvailable.code();
+                listed.leader_id = BrokerId(-1);
+                has_replaced = true;
+            }
+            leaders.insert(listed.leader_id);
+        }
     }
-    response.brokers.retain(|broker| !is_replaced || broker.node_id != me);
+    let stays = |broker: &MetadataResponseBroker| {
+        leaders.contains(&broker.node_id) || !redirect.is_on_this_side(NodeId(broker.node_id.0))
+    };
+    // Clients ignore a response without brokers.
+    if (has_replaced || redirect.is_minority()) && response.brokers.iter().any(stays) {
+        response.brokers.retain(stays);
+    }
 }
 
 /// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise on the client's listener.

@@ -134,10 +134,11 @@ fn append(
         topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let (silence, waiter) = (broker.peers.silence(), pending.waker());
+    let (silence, waiter) = (broker.peers.lease.silence(), pending.waker());
     let all = AllReplicas { min_insync_replicas, silence, waiter };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let mut partition = hosted.lock()?;
+    partition.leader_under(&broker.peers.lease.current())?;
     if partition.is_linked() {
         // The transaction cannot have written here, and its coordinator would retry an error forever.
         return Ok(());

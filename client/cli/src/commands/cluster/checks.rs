@@ -61,8 +61,8 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
     let controller = match &survey.controller {
         Ok(Some(_)) => Vec::new(),
         Ok(None) => vec![
-            "no majority of the controllers responds: existing leaders continue to serve, but \
-             topics cannot change and no leader can be elected"
+            "no majority of the controllers responds: topics cannot change, no leader can be \
+             elected, and a partition takes records only while all its in-sync replicas run"
                 .to_owned(),
         ],
         Err(error) => vec![error.to_string()],
@@ -75,10 +75,13 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
             .collect(),
         Err(error) => vec![error.to_string()],
     };
+    let links = survey.node_facts().broken_links();
+    let links = shortened(links.into_iter().map(|link| link.description).collect());
     vec![
         Check { name: "a controller is active", problems: controller },
         Check { name: "brokers respond", problems: unreachable },
         Check { name: "no broker is fenced", problems: fenced },
+        Check { name: "nodes reach each other", problems: links },
     ]
 }
 

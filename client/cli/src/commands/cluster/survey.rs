@@ -7,12 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker};
-use client::cluster::{Broker, Cluster, ClusterView, Lane, TopicSelection};
+use client::address::Address;
+use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker, call_extension};
+use client::cluster::{Broker, Cluster, ClusterOptions, ClusterView, Lane, TopicSelection};
 use client::connection::Connection;
 use client::error::Error;
 use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter};
 use futures::future::{join_all, select_ok};
+use protocol::extension::{ListPeerFailures, PeerFailure};
 use protocol::ids::NodeId;
 use tokio::time::timeout;
 
@@ -31,6 +33,8 @@ pub(crate) struct Survey {
     pub(crate) unreachable: BTreeMap<NodeId, Unreachable>,
     /// The registered brokers that are fenced.
     pub(crate) fenced: Result<Vec<RegisteredBroker>, Error>,
+    /// The failures that each responding broker has with other nodes. Fenced brokers are asked too.
+    pub(crate) peer_failures: BTreeMap<NodeId, Vec<PeerFailure>>,
     /// The number of brokers, including those that are down.
     pub(crate) broker_count: usize,
     /// The active controller, if there is one.
@@ -55,8 +59,11 @@ impl Survey {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
         let is_complete = partitions.map(Replicas::of).all(Replicas::are_all_in_sync);
-        let (unreachable, reassignments) =
-            tokio::join!(unreachable(admin, &view), Reassignments::unless(is_complete, admin));
+        let (unreachable, peer_failures, reassignments) = tokio::join!(
+            unreachable(admin, &view),
+            Box::pin(peer_failures(admin)),
+            Reassignments::unless(is_complete, admin)
+        );
         // The quorum is described last: it has had time to notice the brokers that did not respond.
         let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
         // A broker that is cut off omits itself from its Metadata responses.
@@ -69,6 +76,7 @@ impl Survey {
             view,
             unreachable,
             fenced,
+            peer_failures: peer_failures.into_iter().map(|(broker, it)| (broker.id, it)).collect(),
             broker_count: brokers.len(),
             controller: Ok(None),
             voters,
@@ -95,6 +103,8 @@ impl Survey {
             unavailable: self.unavailable().into_values().collect(),
             lacks_controller: self.lacks_controller(),
             voters: self.voters.clone(),
+            controller: self.controller.as_ref().ok().copied().flatten(),
+            peer_failures: self.peer_failures.clone(),
         }
     }
 
@@ -102,7 +112,9 @@ impl Survey {
     fn unavailable(&self) -> BTreeMap<NodeId, UnavailableBroker> {
         let mut unavailable = BTreeMap::new();
         let mut add = |id, address: String, rack, is_fenced| {
-            let broker = UnavailableBroker { id, address, rack, is_fenced, fenced_since: None };
+            let responds = is_fenced && self.peer_failures.contains_key(&id);
+            let broker =
+                UnavailableBroker { id, address, rack, is_fenced, responds, fenced_since: None };
             unavailable.insert(id, broker);
         };
         for broker in self.view.brokers.values() {
@@ -185,9 +197,58 @@ pub(super) async fn unreachable(
     join_all(view.brokers.iter().map(probe)).await.into_iter().flatten().collect()
 }
 
+/// Asks all registered brokers which nodes they cannot reach. Returns those that respond.
+async fn peer_failures(admin: &Admin) -> Vec<(RegisteredBroker, Vec<PeerFailure>)> {
+    let Ok(described) = admin.describe_cluster().await else { return Vec::new() };
+    let ask = async |broker: RegisteredBroker| {
+        let failures = failures_at(admin.cluster().options(), &broker.address).await?;
+        Some((broker, failures))
+    };
+    join_all(described.brokers.into_iter().map(ask)).await.into_iter().flatten().collect()
+}
+
+/// Returns the failures of the broker at this address, or `None` if it does not respond.
+async fn failures_at(options: &ClusterOptions, address: &Address) -> Option<Vec<PeerFailure>> {
+    let asking = async {
+        let connecting =
+            Connection::connect(&*options.platform.connector, address, &options.connection);
+        Some(failures_over(&connecting.await.ok()?).await)
+    };
+    timeout(CONNECT_TIMEOUT, asking).await.ok()?
+}
+
+/// Kafka does not know the request, and a user may lack the permission. Other checks report that.
+async fn failures_over(connection: &Connection) -> Vec<PeerFailure> {
+    let listed = call_extension(connection, &ListPeerFailures {}, "list failures").await;
+    listed.unwrap_or_default()
+}
+
+fn lacks_controller(failures: &[PeerFailure]) -> bool {
+    failures.iter().any(|failure| failure.broker.is_none())
+}
+
+/// Returns a new client that begins with a broker that responds and, if there is one, that reaches
+/// the active controller. A broker that is cut off describes the cluster as it was before.
+pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
+    let admin = first_responding(cluster).await;
+    let Ok(connection) = admin.cluster().any().await else { return admin };
+    let failures = timeout(CONNECT_TIMEOUT, failures_over(&connection)).await;
+    if !lacks_controller(&failures.unwrap_or_default()) {
+        return admin;
+    }
+    let mut options = admin.cluster().options().clone();
+    let mut brokers = Box::pin(peer_failures(&admin)).await.into_iter();
+    let Some((connected, _)) = brokers.find(|(_, failures)| !lacks_controller(failures)) else {
+        return admin;
+    };
+    options.bootstrap.retain(|address| *address != connected.address);
+    options.bootstrap.insert(0, connected.address);
+    Admin::new(Cluster::lazily(options))
+}
+
 /// Returns a new client that begins with the first address to respond, among the bootstrap addresses and the brokers that `cluster`
 /// knows. A client tries its addresses in order, and would wait for each broker that hangs.
-pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
+async fn first_responding(cluster: &Cluster) -> Admin {
     let (given, view) = (cluster.options(), cluster.view());
     let mut options = given.clone();
     let known = view.brokers.values().map(|broker| &broker.address);

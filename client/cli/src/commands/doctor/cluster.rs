@@ -1,10 +1,8 @@
 //! Checks the advertised addresses of the brokers and the health of the cluster.
 
-use client::admin::Admin;
 use client::cluster::{Broker, Cluster, Lane};
 use client::error::Kind;
 use client::health::Severity;
-use protocol::extension::ListRefusedLogins;
 use protocol::messages::ApiKey;
 
 use super::finding::{Finding, PASSED, RIGHTS, Verdict};
@@ -33,7 +31,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     };
     let mut causes = Vec::new();
     let mut findings = Vec::new();
-    if let Some(refusal) = refused_login(&admin, &survey).await {
+    if let Some(refusal) = refused_login(&survey) {
         causes.push(refusal);
     } else {
         for found in cause::all(&survey) {
@@ -76,11 +74,10 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
 }
 
 /// Finds a broker whose own login the others refuse, which looks like a broken network to all other checks.
-async fn refused_login(admin: &Admin, survey: &Survey) -> Option<Finding> {
-    for id in survey.view.brokers.keys().filter(|id| !survey.unreachable.contains_key(id)) {
-        if let Some(other) =
-            admin.ask(*id, &ListRefusedLogins {}, "list refused logins").await.ok()?.first()
-        {
+fn refused_login(survey: &Survey) -> Option<Finding> {
+    for (id, failures) in &survey.peer_failures {
+        let refusal = failures.iter().find(|failure| failure.is_login_refused);
+        if let Some(other) = refusal.and_then(|failure| failure.broker) {
             let detail = format!(
                 "broker {other} refuses the login of broker {id}: the brokers' own password or user has changed"
             );

@@ -26,7 +26,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use engine::metadata::{Image, QuotaKey};
 use engine::partition::{
-    self, FetchLimits, FetchPass, Fetched, Interest, PartitionRequest, Reader,
+    self, FetchLimits, FetchPass, Fetched, Interest, Lease, PartitionRequest, Reader,
 };
 use protocol::acl::CLUSTER_NAME;
 use protocol::batch::message_set::Format;
@@ -120,7 +120,8 @@ impl Api for FetchRequest {
         let responder = Responder::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
-        let redirects_clients = is_consumer && broker.peers.redirects_clients();
+        // Followers are always served, because their fetches are what restores a lease.
+        let lease = if is_consumer { broker.peers.lease.for_reads() } else { Lease::Confirmed };
         let fetch = FetchContext {
             broker,
             readable,
@@ -128,7 +129,7 @@ impl Api for FetchRequest {
             version,
             limits,
             rack_peers,
-            redirects_clients,
+            lease,
             wait,
             responder,
             meter: meter.clone(),
@@ -159,8 +160,7 @@ struct FetchContext {
     limits: FetchLimits,
     /// The other brokers in the client's rack.
     rack_peers: Vec<NodeId>,
-    /// True if clients are redirected to other in-sync replicas, because this broker is cut off from the cluster.
-    redirects_clients: bool,
+    lease: Lease,
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
     responder: Responder,
@@ -283,7 +283,7 @@ impl FetchContext {
             reader,
             followers_serve,
             rack_peers: self.rack_peers.clone(),
-            redirects_clients: self.redirects_clients,
+            lease: self.lease.clone(),
             permissions: self.readable.basis(),
             links: has_links.then(|| image.links().clone()),
         }
@@ -364,7 +364,7 @@ impl FetchContext {
             if let Some(subscription) = subscription {
                 subscription.renew(hosted?, &partition, self.interests());
             }
-            if self.redirects_clients && partition.has_others_in_sync() {
+            if partition.has_lost_lease(&self.lease) {
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
             if let Some(elsewhere) = partition.redirect(&self.rack_peers, wanted) {

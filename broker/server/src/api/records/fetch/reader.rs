@@ -27,7 +27,7 @@ pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, 
     let broker = call.broker;
     match broker.image().brokers().get(replica) {
         Some(known) if known.epoch == epoch => {
-            broker.peers.isolation.fetched(replica, broker.platform.clock.instant());
+            broker.peers.lease.record_fetch(replica);
             Ok(Reader::Replica { id: replica, broker_epoch: epoch })
         }
         // The follower has registered again, and this broker has not learned of it yet.

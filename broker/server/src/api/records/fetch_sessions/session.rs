@@ -15,7 +15,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Weak};
 
 use engine::metadata::{Acls, Links};
-use engine::partition::{PartitionRequest, Reader};
+use engine::partition::{Lease, PartitionRequest, Reader};
 use indexmap::IndexMap;
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicName};
@@ -93,7 +93,7 @@ pub(crate) struct Terms {
     pub(crate) reader: Reader,
     pub(crate) followers_serve: bool,
     pub(crate) rack_peers: Vec<NodeId>,
-    pub(crate) redirects_clients: bool,
+    pub(crate) lease: Lease,
     pub(crate) permissions: Option<(Acls, IpAddr)>,
     /// `None` if there are none, and for followers.
     pub(crate) links: Option<Links>,

@@ -1,11 +1,14 @@
 //! Appends the validated records of a produce request to their partitions.
 
+use std::sync::Arc;
+
+use config::MinAcks;
 use engine::partition::{AllReplicas, ProduceError, Produced};
 use protocol::batch::RecordBatch;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::ids::{ProducerId, TopicName};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use protocol::{ApiKey, ErrorCode};
+use protocol::{Acks, ApiKey, ErrorCode};
 use storage::log::Appended;
 use storage::producer::Origin;
 
@@ -16,6 +19,14 @@ use super::{Accepted, AcceptedTopic, ProduceContext};
 use crate::access::clients::Direction;
 use crate::logs::hosted::{HostedPartition, Partition};
 
+/// The replication that records need before they are acknowledged.
+#[derive(Clone, Copy)]
+struct Durability {
+    /// The request's `acks`, raised to the topic's `min.acks`.
+    acks: Acks,
+    min_insync_replicas: i32,
+}
+
 impl ProduceContext {
     pub(super) fn append_topic(
         &self,
@@ -25,10 +36,16 @@ impl ProduceContext {
     ) -> TopicProduceResponse {
         let AcceptedTopic { name, id, hosted, partitions } = topic;
         let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
-            let min_insync_replicas =
-                hosted.as_ref().map_or(1, |one| one.config().min_insync_replicas);
             let appended = accepted.and_then(|accepted| {
-                self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
+                let config = hosted.as_ref().expect("the records were accepted for it").config();
+                let acks = match self.acks.expect("the records were accepted with it") {
+                    Acks::Leader if config.min_acks == MinAcks::All => Acks::All,
+                    requested => requested,
+                };
+                let durability =
+                    Durability { acks, min_insync_replicas: config.min_insync_replicas };
+                drop(config);
+                self.append_records(accepted, durability, pending, (topic_place, place))
             });
             match appended {
                 Ok(appended) => PartitionProduceResponse::default()
@@ -59,15 +76,13 @@ impl ProduceContext {
     fn append_records(
         &self,
         Accepted { hosted, records, verified_at }: Accepted,
-        min_insync_replicas: i32,
+        durability: Durability,
         pending: &mut PendingAcks,
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
         let (broker, batch) = (&self.broker, records.into_batch()?);
         let bytes = batch.size_in_bytes() as u64;
         let records = u64::from(batch.header().record_count.unsigned_abs());
-        let (silence, waiter) = (self.silence.clone(), pending.waker());
-        let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
         broker.peers.clock_check.witness(batch.header().max_timestamp, now);
@@ -77,6 +92,14 @@ impl ProduceContext {
             && self.account.why_full(&hosted.id.topic, 2.0).is_none()
             && has_only_tombstones(&batch);
         let mut partition = hosted.lock()?;
+        // Any other error would keep the client here, while another broker may lead or be about to.
+        if partition.has_lost_lease(&self.lease) || partition.is_sealed() {
+            partition.defer(&[batch], now);
+            if partition.is_sealed() {
+                pending.await_successor(Arc::clone(&hosted));
+            }
+            return Err(ErrorCode::NotLeaderOrFollower.into());
+        }
         if over_quota.is_some()
             && partition.leader().is_ok()
             && !(only_deletes && partition.log().config().compact)
@@ -95,6 +118,10 @@ impl ProduceContext {
             return Err(self.explain_full_disk(&hosted, code));
         }
         let new_producer = self.admit_producer(&hosted, &partition, &batch)?;
+        let all = self.awaited_replicas(durability, &partition).map(|min_insync_replicas| {
+            let silence = self.silence.get_or_init(|| broker.peers.lease.silence()).clone();
+            AllReplicas { min_insync_replicas, silence, waiter: pending.waker() }
+        });
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
         if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {
             hosted.producer_charges.lock().add(
@@ -107,6 +134,7 @@ impl ProduceContext {
         let Produced { appended, awaited, wants_sync } =
             produced.map_err(|error| self.note_failure(&hosted, error, bytes))?;
         self.note_append(&hosted, bytes, records);
+        self.note_write(&hosted, bytes as usize, durability.acks);
         if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
             broker.partitions.flush_queue.note(&hosted);
         }
@@ -114,6 +142,18 @@ impl ProduceContext {
             pending.push(hosted, awaited, place);
         }
         Ok(appended)
+    }
+
+    /// Returns the least size of the ISR if the response waits for all its members, or else `None`.
+    fn awaited_replicas(&self, durability: Durability, partition: &Partition) -> Option<i32> {
+        match durability.acks {
+            Acks::All => Some(durability.min_insync_replicas),
+            // A follower may have been elected since its last fetch. Only its next one rules that out.
+            Acks::Leader if !self.lease.is_confirmed() => {
+                partition.leader().is_ok_and(|leader| leader.can_be_replaced()).then_some(1)
+            }
+            Acks::Leader | Acks::None => None,
+        }
     }
 
     /// Adds a message to an error if a full disk has caused it.
@@ -175,16 +215,15 @@ impl ProduceContext {
         hosted.metrics.bytes_in.add(bytes);
         hosted.traffic.bytes_in.add(bytes);
         hosted.metrics.records_in.add(records);
-        self.note_write(hosted, bytes as usize);
         if self.version < PRODUCE_BATCHES_SINCE {
             hosted.metrics.produce_conversions.add(records);
         }
     }
 
-    fn note_write(&self, hosted: &HostedPartition, bytes: usize) {
+    fn note_write(&self, hosted: &HostedPartition, bytes: usize, acks: Acks) {
         let Some(activity) = &self.activity else { return };
         activity.note_bytes(&hosted.id.topic, Direction::In, bytes);
-        if let Some(now) = activity.note_write(hosted.topic_id) {
+        if let Some(now) = activity.note_write(hosted.topic_id, acks) {
             self.broker.access.writers.note(hosted.topic_id, activity, now);
         }
     }

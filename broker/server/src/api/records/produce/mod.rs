@@ -1,7 +1,7 @@
 //! Produce (key 0): appends record batches to partitions.
 //!
 //! The handler first validates the records of all partitions without holding a lock ([`records`]). It then locks each partition in turn
-//! and appends its records. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
+//! and appends its records. With `acks=all` or `min.acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
 //!
 //! Incoming records are copied only once, into the log's memory map. Only producers from before Kafka 0.11 need a conversion, which
 //! runs on the blocking pool.
@@ -12,14 +12,14 @@ mod records;
 mod response;
 mod transaction;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::check_not_registry_topic;
 use engine::machine::MarkerCursor;
 use engine::metadata::{ProducerIds, QuotaKey, TopicRef};
-use engine::partition::Silence;
+use engine::partition::{Lease, Silence};
 use engine::txn::TransactionalId;
 use protocol::Acks;
 use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
@@ -108,7 +108,8 @@ fn produce(
         account: Payer::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
-        silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
+        lease: call.broker.peers.lease.current(),
+        silence: OnceLock::new(),
         timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
@@ -158,8 +159,9 @@ struct ProduceContext {
     activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
-    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.
-    silence: Option<Silence>,
+    lease: Lease,
+    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if records wait for replicas.
+    silence: OnceLock<Silence>,
     /// The maximum time to wait for the replicas to acknowledge the records.
     timeout: Duration,
     /// The transactional id, if the records belong to a transaction.

@@ -1,21 +1,25 @@
-//! The acknowledgements that a produce request with `acks=all` is still waiting for.
+//! The acknowledgements that a produce request with `acks=all` is still waiting for, and the
+//! handovers that have refused its records.
 
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
-use engine::partition::Awaited;
+use engine::partition::{Awaited, Lease};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 use protocol::messages::ProduceResponse;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::signal::Signal;
 
-/// The interval at which the broker checks whether it is cut off from the cluster. In-sync replicas normally respond in milliseconds.
+/// The interval at which the broker checks whether it has lost its lease. In-sync replicas normally respond in milliseconds.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The maximum time for which a refusal waits for the end of a handover, which normally takes milliseconds.
+const SUCCESSOR_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The partitions that have not acknowledged yet, and the signal that they share.
 pub(in crate::api) struct PendingAcks {
@@ -23,6 +27,8 @@ pub(in crate::api) struct PendingAcks {
     /// The number of wake-ups that the signal waits for.
     expected: usize,
     acks: Vec<PendingAck>,
+    /// The partitions that have refused records because they are sealed.
+    sealed: Vec<Arc<HostedPartition>>,
 }
 
 struct PendingAck {
@@ -33,19 +39,34 @@ struct PendingAck {
 }
 
 impl PendingAck {
-    /// Returns the result, or `None` if it is pending. `late` is the error to report once the wait for replicas has timed out.
-    fn outcome(&self, late: Option<ErrorCode>, now: TimestampMs) -> Option<Result<(), ErrorCode>> {
-        match self.hosted.lock() {
-            Ok(mut partition) => partition.conclude(&self.awaited, late, now),
-            Err(code) => Some(Err(code)),
+    /// Returns the result, or `None` if it is pending. `is_late` is true once the wait for replicas has timed out.
+    fn outcome(
+        &self,
+        is_late: bool,
+        lease: &Lease,
+        now: TimestampMs,
+    ) -> Option<Result<(), ErrorCode>> {
+        let mut partition = match self.hosted.lock() {
+            Ok(partition) => partition,
+            Err(code) => return Some(Err(code)),
+        };
+        let mut late = is_late.then_some(ErrorCode::RequestTimedOut);
+        if partition.has_lost_lease(lease) {
+            late = Some(ErrorCode::NotLeaderOrFollower);
         }
+        partition.conclude(&self.awaited, late, now)
+    }
+
+    fn has_lost_lease(&self, lease: &Lease) -> bool {
+        self.hosted.lock_briefly().is_ok_and(|partition| partition.has_lost_lease(lease))
     }
 }
 
 impl PendingAcks {
     /// Creates an empty list for at most this many partitions.
     pub(in crate::api) fn with_capacity(partitions: usize) -> Self {
-        Self { signal: Signal::after(partitions), expected: partitions, acks: Vec::new() }
+        let signal = Signal::after(partitions);
+        Self { signal, expected: partitions, acks: Vec::new(), sealed: Vec::new() }
     }
 
     /// Returns the waker to register with a partition.
@@ -54,7 +75,13 @@ impl PendingAcks {
     }
 
     pub(in crate::api) fn is_empty(&self) -> bool {
-        self.acks.is_empty()
+        self.acks.is_empty() && self.sealed.is_empty()
+    }
+
+    /// Delays the response until a partition's handover has ended, so that it names the next leader
+    /// (KIP-951). Otherwise the client would back off, and then ask for the metadata.
+    pub(in crate::api) fn await_successor(&mut self, hosted: Arc<HostedPartition>) {
+        self.sealed.push(hosted);
     }
 
     /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be registered with it.
@@ -74,7 +101,7 @@ impl PendingAcks {
     }
 
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow
-    /// fail once `timeout` has elapsed from `since`, or sooner if this broker is cut off from the cluster. Partitions that are waiting
+    /// fail once `timeout` has elapsed from `since`, or sooner if their lease is lost. Partitions that are waiting
     /// only for the local disk must not time out, because the client would resend records that are already stored.
     ///
     /// The future is first polled when all earlier responses have been sent, but the timeout counts from `since`.
@@ -89,23 +116,28 @@ impl PendingAcks {
         for _ in self.acks.len()..self.expected {
             self.signal.count_down();
         }
-        let (deadline, mut check_at) = (since + timeout, since + CHECK_INTERVAL);
-        let mut late = None;
+        if !self.sealed.is_empty() {
+            Box::pin(await_handovers(broker, &self.sealed, since + SUCCESSOR_WAIT_MAX)).await;
+        }
+        let deadline = since + timeout;
+        let mut check_at = since + CHECK_INTERVAL;
+        let mut is_late = false;
         loop {
-            if late.is_some() {
+            let mut lease = Lease::Confirmed;
+            if is_late {
                 self.signal.fired().await;
-            } else {
-                let given = tokio::time::timeout_at(check_at.min(deadline), self.signal.fired());
-                if given.await.is_err() {
-                    late = timeout_error(broker, deadline);
-                    check_at = Instant::now() + CHECK_INTERVAL;
-                    if late.is_none() {
-                        continue;
-                    }
+            } else if timeout_at(check_at.min(deadline), self.signal.fired()).await.is_err() {
+                is_late = Instant::now() >= deadline;
+                check_at = Instant::now() + CHECK_INTERVAL;
+                lease = broker.peers.lease.current();
+                let has_lost_lease =
+                    !lease.is_confirmed() && self.acks.iter().any(|ack| ack.has_lost_lease(&lease));
+                if !is_late && !has_lost_lease {
+                    continue;
                 }
             }
             let now = broker.platform.clock.wall();
-            self.acks.retain(|ack| match ack.outcome(late, now) {
+            self.acks.retain(|ack| match ack.outcome(is_late, &lease, now) {
                 Some(outcome) => {
                     record_outcome(&mut response, ack, outcome);
                     false
@@ -132,10 +164,17 @@ impl PendingAcks {
     }
 }
 
-/// Returns the error for slow replicas, once it is time to stop waiting for them.
-fn timeout_error(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
-    let is_over = (Instant::now() >= deadline).then_some(ErrorCode::RequestTimedOut);
-    if broker.peers.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }
+/// Waits until none of these partitions is sealed, or until the deadline.
+async fn await_handovers(broker: &Broker, sealed: &[Arc<HostedPartition>], deadline: Instant) {
+    let is_sealed = |hosted: &Arc<HostedPartition>| {
+        hosted.lock_briefly().is_ok_and(|partition| partition.is_sealed())
+    };
+    let mut reconciled = broker.partitions.registry.changed.subscribe();
+    while sealed.iter().any(is_sealed) {
+        if timeout_at(deadline, reconciled.changed()).await.is_err() {
+            return;
+        }
+    }
 }
 
 fn record_outcome(

@@ -28,7 +28,9 @@ impl ProduceContext {
             if partition.has_open(writer) {
                 continue;
             }
-            let cursor = partition.marker_cursor();
+            // A broker without a lease may not reach the coordinator, and must send the client away.
+            let cursor =
+                partition.leader_under(&self.lease).and_then(|_| partition.marker_cursor());
             if cursor.is_ok() {
                 partitions.insert(accepted.hosted.id.clone());
                 producer = Some(writer);

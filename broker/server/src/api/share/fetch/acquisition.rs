@@ -269,10 +269,9 @@ impl Acquisition {
         }
         let share = Arc::clone(&seat.attachment.share);
         let offsets = share.check_leader()?;
-        if self.broker.peers.redirects_clients()
-            && share.hosted.lock_briefly()?.has_others_in_sync()
-        {
-            return Err(ErrorCode::NotLeaderOrFollower);
+        let lease = self.broker.peers.lease.current();
+        if !lease.is_confirmed() {
+            share.hosted.lock_briefly()?.leader_under(&lease)?;
         }
         let is_new = !std::mem::replace(&mut seat.is_queued, true);
         let turn = share.with(|state| {

@@ -1,0 +1,52 @@
+//! The leader's part in a planned change of leader: it *seals* the partition, so that its log stops
+//! growing and a follower can catch up with all of it (docs/decisions/handovers.md).
+//!
+//! A seal lasts for one partition epoch. The controller moves the leadership only in that epoch, so
+//! the leader appends nothing that its successor would lack.
+
+use protocol::ids::NodeId;
+
+use super::{Partition, Role, Waiter, Watch};
+
+impl<W: Waiter> Partition<W> {
+    /// Refuses the records of producers from now on. Returns false, and changes nothing, unless
+    /// this broker leads in this partition epoch.
+    pub fn seal(&mut self, partition_epoch: i32) -> bool {
+        let Role::Leader(leader) = &mut self.role else { return false };
+        if leader.replicas.partition_epoch() != partition_epoch {
+            return false;
+        }
+        leader.is_sealed = true;
+        true
+    }
+
+    /// Accepts records again. Those with `acks=1` are at risk if the controller has been told of
+    /// the seal.
+    pub fn unseal(&mut self) {
+        if let Role::Leader(leader) = &mut self.role {
+            leader.is_sealed = false;
+        }
+    }
+
+    /// Returns whether this broker leads, but refuses records because it is handing over.
+    pub fn is_sealed(&self) -> bool {
+        self.leader().is_ok_and(|leader| leader.is_sealed)
+    }
+
+    /// Returns the in-sync followers that could take over without losing a record.
+    pub fn caught_up_followers(&self) -> Vec<NodeId> {
+        let Ok(leader) = self.leader() else { return Vec::new() };
+        let mut followers = Vec::from_iter(leader.replicas.in_sync_followers());
+        // The next leader of a linked partition copies the missing records from the source.
+        if !self.is_linked() {
+            followers.retain(|id| leader.replicas.progress(*id).end >= self.log.end_offset());
+        }
+        followers
+    }
+
+    /// Returns whether a request waits for an acknowledgement. After a change of leader it would
+    /// fail, and a producer without idempotence would write its records again.
+    pub fn has_pending_acks(&self) -> bool {
+        self.waiters.is_watched(Watch::Acknowledged)
+    }
+}

@@ -1,0 +1,220 @@
+//! Cuts of the network between the nodes, while clients reach all of them
+//! (docs/decisions/leases.md). As long as a majority stays connected:
+//!
+//! 1. No client is kept away from a working leader or coordinator for more than [`PAUSE_MAX`].
+//! 2. With `min.acks=all`, no acknowledged line is lost.
+//! 3. With `acks=1`, only the lines of the first session timeout may be lost.
+//! 4. A transactional producer gets no fatal error.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::NewTopic;
+use client::consumer::{Consumer, ConsumerOptions};
+use client::offsets::OffsetAt;
+use client::producer::{Acks, Producer, ProducerOptions, Record};
+use client::{Cluster, Error};
+use futures::future::try_join_all;
+use protocol::control::Outcome;
+use protocol::ids::{NodeId, TopicPartition};
+use rand::RngExt;
+use rand::seq::{IndexedRandom, SliceRandom};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::shipper::{LINE_BYTES, Shipper};
+use super::stage::{PATIENCE, SESSION, Stage};
+use crate::sim::network::{Trouble, Way};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::{self, Both, Broker, Controller};
+use crate::sim::world::{CONTROLLER_PORT, PORT, World};
+
+/// The longest time for which a cut may stop a client.
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+
+/// The interval between two lines of a shipper.
+const INTERVAL: Duration = Duration::from_millis(300);
+
+/// The links that a cut affects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Extent {
+    /// Those between one broker and all other nodes.
+    OneBroker,
+    /// Those between two of five brokers and the other three.
+    TwoBrokers,
+    /// The one between two brokers.
+    OneLink,
+    /// None. Instead, all controllers are down, and no broker is.
+    Controllers,
+}
+
+/// The packets that a cut affects.
+#[derive(Clone, Copy, Debug)]
+struct Cut {
+    extent: Extent,
+    trouble: Trouble,
+    /// True if it affects the packets from the minority; the same for those to it.
+    directions: [bool; 2],
+    ports: &'static [u16],
+}
+
+const EXTENTS: [Extent; 3] = [Extent::OneBroker, Extent::TwoBrokers, Extent::OneLink];
+const TROUBLES: [Trouble; 4] =
+    [Trouble::Silence, Trouble::Refusal, Trouble::LargePackets, Trouble::Firewall];
+const DIRECTIONS: [[bool; 2]; 4] = [[true, true], [true, true], [true, false], [false, true]];
+const PORTS: [&[u16]; 4] =
+    [&[PORT, CONTROLLER_PORT], &[PORT, CONTROLLER_PORT], &[PORT], &[CONTROLLER_PORT]];
+
+/// Each extent with each trouble, and then the outage of the controllers.
+pub(super) const CASES: usize = EXTENTS.len() * TROUBLES.len() + 1;
+
+pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+    let cut = Cut {
+        extent: EXTENTS.get(case / TROUBLES.len()).copied().unwrap_or(Extent::Controllers),
+        trouble: TROUBLES[case % TROUBLES.len()],
+        directions: *DIRECTIONS.choose(&mut stage.rng).expect("not empty"),
+        ports: PORTS.choose(&mut stage.rng).expect("not empty"),
+    };
+    let roles: &[Role] = match cut.extent {
+        Extent::OneBroker | Extent::OneLink => &[Both; 3],
+        Extent::TwoBrokers => &[Both; 5],
+        Extent::Controllers => &[Controller, Broker, Broker, Broker],
+    };
+    stage.start(cut, (roles, 1), &[]).await?;
+    let mut brokers = stage.world.shape.brokers();
+    brokers.shuffle(&mut stage.rng);
+    stage.note(format!("the cut separates the first of {brokers:?}"));
+
+    // The first broker leads both topics. Their followers are in the majority.
+    let replicas = [brokers[0], brokers[brokers.len() - 2], brokers[brokers.len() - 1]];
+    let plain = stage.create(NewTopic::new("plain"), &replicas).await?;
+    let protected = NewTopic::new("protected").config("min.acks", "all");
+    let protected = stage.create(protected, &replicas).await?;
+    let transactional = stage.create(NewTopic::new("transactional"), &replicas).await?;
+    let probed = stage.create(NewTopic::new("probed"), &replicas).await?;
+    let plain_shipper = Shipper::start(stage, &plain, Acks::Leader, INTERVAL)?;
+    let protected_shipper = Shipper::start(stage, &protected, Acks::Leader, INTERVAL)?;
+    stage.commit(&plain, PATIENCE).await?;
+    let reader = tokio::spawn(read(stage.world.clone(), plain.clone()));
+    let producer = transactional_producer(stage).await?;
+    let transactions = tokio::spawn(transact(producer, transactional));
+
+    sleep(Duration::from_millis(stage.rng.random_range(1_000..3_000))).await;
+    let began = Instant::now();
+    strike(stage, cut, &brokers);
+    sleep(PAUSE_MAX + Duration::from_millis(stage.rng.random_range(0..10_000))).await;
+    let world = &stage.world;
+    try_join_all(brokers.iter().map(|id| write_through(world, *id, &probed))).await?;
+    // A minority of two may have two of the three replicas of a group's offsets.
+    if cut.extent != Extent::TwoBrokers {
+        stage.commit(&plain, PAUSE_MAX).await?;
+    }
+
+    stage.note("the cut ends");
+    stage.world.network.heal_all();
+    stage.start_stopped().await?;
+    sleep(SESSION / 2).await;
+    for task in [reader, transactions] {
+        if task.is_finished() {
+            return task.await?;
+        }
+        task.abort();
+    }
+    let plain = plain_shipper.finish(stage).await?;
+    let protected = protected_shipper.finish(stage).await?;
+    protected.check_kept(None)?;
+    if cut.extent == Extent::Controllers {
+        plain.check_exact()?;
+        return plain.check_pauses(Duration::from_secs(1));
+    }
+    plain.check_kept(Some(began + SESSION))?;
+    plain.check_pauses(PAUSE_MAX)?;
+    protected.check_pauses(PAUSE_MAX)
+}
+
+fn strike(stage: &mut Stage, cut: Cut, brokers: &[NodeId]) {
+    stage.note("the cut begins");
+    let (minority, others) = match cut.extent {
+        Extent::OneBroker => brokers.split_at(1),
+        Extent::TwoBrokers => brokers.split_at(2),
+        Extent::OneLink => brokers[..2].split_at(1),
+        Extent::Controllers => return stage.node(NodeId(1)).die(Crash::Killed),
+    };
+    let world = &stage.world;
+    let mut ways = Vec::new();
+    for inside in minority.iter().map(|id| world.host(*id)) {
+        for outside in others.iter().map(|id| world.host(*id)) {
+            for port in cut.ports {
+                if cut.directions[0] {
+                    ways.push(Way::to_port(&inside, &outside, *port));
+                }
+                if cut.directions[1] {
+                    ways.push(Way::to_port(&outside, &inside, *port));
+                }
+            }
+        }
+    }
+    world.network.trouble(&ways, cut.trouble);
+}
+
+/// Writes a line with a new client that knows only this broker, which may be cut off.
+async fn write_through(world: &World, broker: NodeId, partition: &TopicPartition) -> Result<()> {
+    let cluster = Cluster::lazily(world.options(vec![broker], 1, PATIENCE));
+    let options = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
+    let producer = Producer::new(cluster, options)?;
+    let record = Record::new(partition.topic.clone(), vec![0; LINE_BYTES]);
+    let written = timeout(PAUSE_MAX, producer.write(record)).await;
+    written.with_context(|| format!("a client of broker {broker} finds no working leader"))??;
+    Ok(())
+}
+
+/// Reads a partition that a shipper writes to. Returns only if it gets nothing for too long.
+async fn read(world: World, partition: TopicPartition) -> Result<()> {
+    let options = ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
+    let mut consumer = Consumer::new(world.cluster(2), options);
+    consumer.assign([partition]);
+    let mut last_record = Instant::now();
+    loop {
+        match consumer.poll(Duration::from_millis(500)).await {
+            Ok(records) if !records.is_empty() => last_record = Instant::now(),
+            // Errors are reported by the pause that they cause.
+            Ok(_) | Err(_) => sleep(Duration::from_millis(10)).await,
+        }
+        ensure!(last_record.elapsed() <= PAUSE_MAX, "a consumer gets no records");
+    }
+}
+
+async fn transactional_producer(stage: &mut Stage) -> Result<Producer> {
+    // The id selects the coordinator.
+    let transactional_id = Some(format!("ledger-{}", stage.rng.random::<u8>()));
+    let producer =
+        stage.producer(ProducerOptions { transactional_id, ..ProducerOptions::default() })?;
+    producer.init_transactions().await?;
+    Ok(producer)
+}
+
+/// Commits one transaction after another. Returns only after a fatal error.
+async fn transact(producer: Producer, partition: TopicPartition) -> Result<()> {
+    loop {
+        producer.begin_transaction()?;
+        drop(producer.send(Record::new(partition.topic.clone(), "entry")).await?);
+        if end(&producer, Outcome::Commit).await.is_err() {
+            let aborted = end(&producer, Outcome::Abort).await;
+            aborted.context("a transactional producer has a fatal error")?;
+        }
+        sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Ends a transaction, and retries until the outcome is known.
+async fn end(producer: &Producer, outcome: Outcome) -> Result<(), Error> {
+    loop {
+        let ended = match outcome {
+            Outcome::Commit => producer.commit_transaction().await,
+            Outcome::Abort => producer.abort_transaction().await,
+        };
+        match ended {
+            Err(error) if error.is_retriable() => sleep(Duration::from_secs(1)).await,
+            ended => return ended,
+        }
+    }
+}
