@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(300);
 /// librdkafka's Python client, as most services use it.
-const PACKAGE: &str = "confluent-kafka==2.16.1";
+pub(super) const PACKAGE: &str = "confluent-kafka==2.16.1";
 
 /// One client with its topic, and the directory in which it logs acknowledgments.
 #[derive(Debug)]

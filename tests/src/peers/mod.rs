@@ -36,6 +36,7 @@ pub mod report;
 mod seaweedfs;
 mod serializers;
 mod service;
+pub mod shipper;
 mod stored;
 mod streams;
 

@@ -4,6 +4,7 @@
 mod cluster;
 mod comparison;
 mod crash;
+mod cuts;
 mod hostile;
 mod hung_disk;
 mod packages;

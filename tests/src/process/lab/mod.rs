@@ -18,7 +18,7 @@ mod place;
 pub use disk::Disk;
 pub(crate) use keeper::Keeper;
 pub use machine::Machine;
-pub use network::{Host, Network, Way, between};
+pub use network::{Filter, Host, Network, Way, between};
 pub use place::Place;
 
 use std::process::Command;

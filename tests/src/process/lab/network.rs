@@ -36,6 +36,27 @@ pub fn between(some: &[Host], others: &[Host]) -> BTreeSet<Way> {
     pairs.filter(|(one, other)| one != other).flat_map(|(a, b)| [(a, b), (b, a)]).collect()
 }
 
+/// The packets that a firewall between two hosts stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Filter {
+    /// All, silently.
+    Drop,
+    /// All, with an ICMP error.
+    Reject,
+    /// Those of the brokers' port, which carries the replication.
+    BrokerPort,
+    /// Those of the controllers' port.
+    ControllerPort,
+    /// Full-size ones, silently, as with a wrong MTU.
+    LargePackets,
+}
+
+impl Filter {
+    /// All filters.
+    pub const ALL: [Self; 5] =
+        [Self::Drop, Self::Reject, Self::BrokerPort, Self::ControllerPort, Self::LargePackets];
+}
+
 /// The network.
 #[derive(Debug)]
 pub struct Network {
@@ -43,11 +64,18 @@ pub struct Network {
     cut: BTreeSet<Way>,
     /// Hosts without power. They neither send nor receive, regardless of which directions are cut.
     dead: BTreeSet<Host>,
+    /// The routing rules that [`Network::filter`] has added.
+    filters: Vec<String>,
 }
 
 impl Network {
     pub(super) fn new(router: &Place) -> Result<Self> {
-        let network = Self { router: router.clone(), cut: BTreeSet::new(), dead: BTreeSet::new() };
+        let network = Self {
+            router: router.clone(),
+            cut: BTreeSet::new(),
+            dead: BTreeSet::new(),
+            filters: Vec::new(),
+        };
         network.shell("ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward")?;
         Ok(network)
     }
@@ -84,8 +112,43 @@ impl Network {
         Ok(())
     }
 
+    /// Stops some packets in these directions, until the network heals.
+    pub fn filter(&mut self, ways: &BTreeSet<Way>, filter: Filter) -> Result<()> {
+        let mut script = String::new();
+        let mut rules = Vec::new();
+        for (from, to) in ways {
+            let way = format!("from {} to {}", from.ip(), to.ip());
+            match filter {
+                Filter::Drop => rules.push(format!("{way} blackhole")),
+                Filter::Reject => rules.push(format!("{way} prohibit")),
+                Filter::BrokerPort | Filter::ControllerPort => {
+                    let port = if filter == Filter::BrokerPort { CLIENTS } else { CONTROLLERS };
+                    rules.push(format!("{way} ipproto tcp dport {port} blackhole"));
+                    rules.push(format!("{way} ipproto tcp sport {port} blackhole"));
+                }
+                Filter::LargePackets => {
+                    let route = format!("{} dev to-{} mtu lock 1400", to.ip(), to.0);
+                    script += &format!("ip route replace {route} table 7\n");
+                    rules.push(format!("{way} table 7"));
+                }
+            }
+        }
+        if filter == Filter::LargePackets {
+            // Otherwise the router would tell the sender to use smaller packets.
+            rules.insert(0, "iif lo ipproto icmp blackhole".to_owned());
+        }
+        for rule in rules {
+            script += &format!("ip rule add {rule}\n");
+            self.filters.push(rule);
+        }
+        self.shell(&script)
+    }
+
     /// Restores all directions.
     pub fn heal(&mut self) -> Result<()> {
+        for rule in std::mem::take(&mut self.filters) {
+            self.shell(&format!("ip rule delete {rule}"))?;
+        }
         self.cut(BTreeSet::new())
     }
 

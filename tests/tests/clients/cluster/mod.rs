@@ -3,6 +3,7 @@
 mod chart;
 mod console;
 mod copies;
+mod handovers;
 mod release;
 mod secured;
 mod siege;
