@@ -20,8 +20,16 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Accepts records again. Those with `acks=1` are at risk if the controller has been told of
-    /// the seal.
+    /// Refuses records for the rest of this leadership, because the broker stops. If its handover
+    /// fails, a replica that lacks them may lead next.
+    pub fn seal_permanently(&mut self) {
+        if let Role::Leader(leader) = &mut self.role {
+            leader.is_stopping = true;
+        }
+    }
+
+    /// Ends a [`Self::seal`]. New records with `acks=1` are at risk if the controller has been
+    /// told of it.
     pub fn unseal(&mut self) {
         if let Role::Leader(leader) = &mut self.role {
             leader.is_sealed = false;
@@ -30,7 +38,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns whether this broker leads, but refuses records because it is handing over.
     pub fn is_sealed(&self) -> bool {
-        self.leader().is_ok_and(|leader| leader.is_sealed)
+        self.leader().is_ok_and(|leader| leader.is_sealed || leader.is_stopping)
     }
 
     /// Returns the in-sync followers that could take over without losing a record.

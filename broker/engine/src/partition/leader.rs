@@ -63,6 +63,8 @@ pub struct Leader {
     pub(super) replicas: Replicas,
     /// True if it refuses records until the partition epoch changes ([`super::handover`]).
     pub(super) is_sealed: bool,
+    /// True if it refuses records for good, because its broker stops.
+    pub(super) is_stopping: bool,
 }
 
 impl Leader {
@@ -84,6 +86,7 @@ impl Leader {
             acknowledged: Offset::ZERO,
             replicas,
             is_sealed: false,
+            is_stopping: false,
         }
     }
 

@@ -139,7 +139,7 @@ impl<W: Waiter> Partition<W> {
     /// Returns the leader epoch if records may be appended now.
     fn may_append(&self, all: Option<&AllReplicas<W>>) -> Result<LeaderEpoch, ProduceError> {
         let leader = self.leader().map_err(AppendError::NotLeader)?;
-        if leader.is_sealed {
+        if self.is_sealed() {
             return Err(AppendError::NotLeader(ErrorCode::NotLeaderOrFollower).into());
         }
         match all {

@@ -20,6 +20,7 @@ use crate::Broker;
 use crate::peers::failures::Symptom;
 use crate::peers::lease::HeartbeatOutcome;
 use crate::peers::recently_failed::LISTED_AFTER_HANDOVER;
+use crate::replication::handovers::seal_remaining;
 
 /// The pause after a heartbeat that failed, or that did not unfence the broker.
 const SOON: Duration = Duration::from_millis(100);
@@ -236,18 +237,23 @@ pub(super) async fn hand_over(broker: &Broker) {
         return;
     }
     broker.replication.is_shutting_down.store(true, Ordering::Relaxed);
+    let is_fenced = await_fencing(broker).await;
+    seal_remaining(broker);
+    if is_fenced && has_successor(broker) {
+        sleep(FAREWELL).await;
+    }
+}
+
+/// Asks to shut down until the controller agrees. Returns false if it has not done so in time, or if
+/// no other broker is left to take over.
+async fn await_fencing(broker: &Broker) -> bool {
     // A handover waits a session timeout for its successor at most.
     let deadline =
         Instant::now() + broker.config().node.broker_session_timeout + CONTROLLER_WAIT_MAX;
     let mut answered_at = Instant::now();
     while has_successor(broker) {
         match beat(broker, true, true, HAND_OVER_ANSWER_MAX).await {
-            Ok(Ok(HeartbeatReply { should_shut_down: true, .. })) | Ok(Err(_)) => {
-                if has_successor(broker) {
-                    sleep(FAREWELL).await;
-                }
-                return;
-            }
+            Ok(Ok(HeartbeatReply { should_shut_down: true, .. })) | Ok(Err(_)) => return true,
             Ok(Ok(_)) => answered_at = Instant::now(),
             Err(_) => {}
         }
@@ -255,10 +261,11 @@ pub(super) async fn hand_over(broker: &Broker) {
             warn!(
                 "not all leaderships were handed over in time; stopping anyway. If other brokers take them over, records that were written with acks=1 and are not replicated yet may be lost"
             );
-            return;
+            return false;
         }
         sleep(HAND_OVER_LOOK).await;
     }
+    false
 }
 
 /// Returns whether any other broker can take over. If all brokers stop together, the last ones have no successor.

@@ -28,6 +28,9 @@ use crate::logs::hosted::{HostedPartition, Key};
 /// The maximum number of partitions that are sealed at once. Their producers wait for all of them.
 const SEALED_MAX: usize = 1_000;
 
+/// The maximum number of partitions whose unreplicated records a stop logs.
+const LOGGED_MAX: usize = 100;
+
 /// The first interval between two looks at the successors. It doubles while nothing happens.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
@@ -82,6 +85,38 @@ pub(super) async fn run(broker: Arc<Broker>) {
         };
         poll_interval =
             if has_changed { POLL_INTERVAL_MIN } else { POLL_INTERVAL_MAX.min(2 * poll_interval) };
+    }
+}
+
+/// Seals the replicated partitions that no other broker has taken over from this one, which stops.
+/// Logs the records that only this broker has.
+pub(crate) fn seal_remaining(broker: &Broker) {
+    let image = broker.image();
+    let topics = broker.partitions.registry.topics();
+    let mut at_risk = 0;
+    for topic in image.topics().iter().filter(|topic| !topic.name.is_internal()) {
+        for (index, known) in topic.numbered() {
+            let has_moved = known.leader.is_some_and(|leader| leader != broker.node_id);
+            if has_moved || known.replicas.len() == 1 {
+                continue;
+            }
+            let hosted = topics.by_id(topic.id).and_then(|hosted| hosted.partition(index));
+            let Some(Ok(mut partition)) = hosted.map(|hosted| hosted.lock_briefly()) else {
+                continue;
+            };
+            partition.seal_permanently();
+            let offsets = partition.offsets();
+            if offsets.high_watermark == offsets.end {
+                continue;
+            }
+            at_risk += 1;
+            if at_risk <= LOGGED_MAX {
+                warn!(partition = %format_args!("{}-{index}", topic.name), from = offsets.high_watermark.get(), up_to = offsets.end.get(), "stopping without a successor. If another replica leads before this broker is back, the records at these offsets that were written with acks=1 may be lost");
+            }
+        }
+    }
+    if at_risk > LOGGED_MAX {
+        warn!(count = at_risk - LOGGED_MAX, "more partitions have such records");
     }
 }
 
@@ -170,6 +205,9 @@ impl Handover {
         if let Ok(mut partition) = self.hosted.lock_briefly()
             && partition.seal(self.partition_epoch)
         {
+            if broker.replication.is_shutting_down.load(Ordering::Relaxed) {
+                partition.seal_permanently();
+            }
             caught_up = partition.caught_up_followers();
             has_pending_acks = partition.has_pending_acks();
             unreplicated = Some(partition.offsets().high_watermark..partition.offsets().end);

@@ -19,7 +19,7 @@ pub(crate) mod candidates;
 mod comparison;
 mod fetcher;
 mod fetchers;
-mod handovers;
+pub(crate) mod handovers;
 mod in_sync;
 pub(crate) mod leaderless;
 mod out_of_sync;

@@ -7,7 +7,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a replica outside the ISR may become the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "draining.or_else(|| best(«&isr»));",
+        place: "filter(stays).or_else(|| best(«&isr»));",
         wrong: "&partition.replicas",
     },
     Planted {
@@ -84,7 +84,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a preferred replica outside the ISR is elected",
         by: By::Cluster,
         file: "broker/engine/src/controller/elections.rs",
-        place: "preferred.filter(|id| «partition.isr.contains(id)» && able(*id));",
+        place: "«partition.isr.contains(id)» && draft.condition(*id, key)",
         wrong: "true",
     },
     Planted {

@@ -170,6 +170,11 @@ fn a_dead_controller_is_a_warning_while_the_others_have_a_majority() {
     succeeds_in_time(&cluster, &["cluster", "health"]);
     let row = format!("controllers | warning | {cause} | {advice}");
     await_rows(&[&row], || doctor(&at).into_iter().filter(|one| one.contains(cause)).collect());
+
+    // Previously, the broker's last known controller was called active, and its link broken.
+    cluster.controllers[..2].iter_mut().for_each(Child::kill);
+    let row = "cause | false | There is no active controller.";
+    await_rows(&[row], || health(&at).into_iter().take(1).collect());
 }
 
 /// Previously, all brokers were up and nothing said that the partition would wait for an operator forever.

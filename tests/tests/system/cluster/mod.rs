@@ -7,6 +7,7 @@ mod kubernetes;
 mod procedures;
 mod producer_ids;
 mod replicas;
+mod stops;
 
 use sapwood_tests::fixtures::cluster::{quorum, run_cli};
 use sapwood_tests::process::{Cluster, wait};
