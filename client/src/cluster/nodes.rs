@@ -94,6 +94,7 @@ impl Nodes {
         if let (Some(broker), Some(connection)) =
             (known, self.bootstrap.take_if(|_| known.is_some()))
         {
+            self.reached.insert(broker.address.clone());
             self.open.entry((broker.id, Lane::Ordinary)).or_insert(connection);
         }
     }
