@@ -20,7 +20,8 @@ mod words;
 
 pub use self::lag::{lag, unread};
 pub use self::outage::{
-    BrokenLink, NodeFacts, Outage, UnavailableBroker, Voter, broker_name, quorum_advice,
+    BrokenLink, NodeFacts, Outage, UnavailableBroker, Voter, broker_name,
+    no_broker_reaches_controller, quorum_advice,
 };
 pub use self::pipelines::PipelineFacts;
 pub use self::problem::{Problem, ProblemKind};

@@ -126,10 +126,12 @@ impl NodeFacts {
 
     /// Returns the failures between nodes that are running. A node that is down explains the others.
     pub fn broken_links(&self) -> Vec<BrokenLink> {
+        let controller =
+            self.controller.filter(|_| !no_broker_reaches_controller(&self.peer_failures));
         let mut links = Vec::new();
         for (from, failures) in &self.peer_failures {
             for failure in failures {
-                let (to, role) = match (failure.broker, self.controller) {
+                let (to, role) = match (failure.broker, controller) {
                     (Some(broker), _) => (NodeId(broker), "broker"),
                     (None, Some(controller)) => (controller, "the active controller, node"),
                     (None, None) => continue,
@@ -194,6 +196,13 @@ impl NodeFacts {
         let all = counted(self.broker_count, "broker");
         format!("{count} of {all} {}", agree(count, "is", "are"))
     }
+}
+
+/// Returns whether all responding brokers lack a controller. The one that they still name is probably down.
+pub fn no_broker_reaches_controller(peer_failures: &BTreeMap<NodeId, Vec<PeerFailure>>) -> bool {
+    let lacks_controller =
+        |failures: &Vec<PeerFailure>| failures.iter().any(|failure| failure.broker.is_none());
+    !peer_failures.is_empty() && peer_failures.values().all(lacks_controller)
 }
 
 /// The maximum number of broken links whose symptoms an outage lists.

@@ -12,7 +12,7 @@ use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker, call_extensi
 use client::cluster::{Broker, Cluster, ClusterOptions, ClusterView, Lane, TopicSelection};
 use client::connection::Connection;
 use client::error::Error;
-use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter};
+use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter, no_broker_reaches_controller};
 use futures::future::{join_all, select_ok};
 use protocol::extension::{ListPeerFailures, PeerFailure};
 use protocol::ids::NodeId;
@@ -83,6 +83,7 @@ impl Survey {
             reassignments,
         };
         survey.controller = match quorum {
+            Ok(_) if no_broker_reaches_controller(&survey.peer_failures) => Ok(None),
             Ok(quorum) => Ok(quorum.leader.filter(|_| survey.has_majority(&quorum))),
             Err(Error::Unsupported { .. }) => Ok(survey.view.controller),
             Err(error) => Err(error),
