@@ -68,7 +68,8 @@ mod tests {
     #[test]
     fn an_expired_lease_holds_while_every_possible_successor_fetches() {
         let nodes = |ids: &[i32]| Vec::from_iter(ids.iter().copied().map(NodeId));
-        let cases: [(&[i32], &[i32], &[i32], bool); 5] = [
+        type Ids = &'static [i32];
+        let cases: [(Ids, Ids, Ids, bool); 5] = [
             (&[1], &[], &[], false),
             (&[1, 2, 3], &[], &[2, 3], false),
             (&[1, 2, 3], &[], &[2], true),
