@@ -16,7 +16,7 @@ use super::{Leader, Partition, Waiter};
 /// A broker's knowledge of whether it may have been replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Lease {
-    /// The controller has confirmed this broker recently, or there is no other node.
+    /// The controller has recently confirmed this broker, or the cluster has only one node.
     #[default]
     Confirmed,
     /// The controller may have fenced this broker.

@@ -59,7 +59,7 @@ struct State {
     changed: BTreeSet<Key>,
     /// The time since which the fetcher has tried to get a response; `None` while it does other work.
     waiting_since: Option<Instant>,
-    /// The current connection's last bytes, and the end of its handshake, which is no progress.
+    /// The times of the current connection's last bytes and of its handshake. Only later bytes count as progress.
     received: Option<(LastReceived, Instant)>,
     /// The last error of that wait.
     error: Option<String>,
@@ -67,7 +67,7 @@ struct State {
 
 impl State {
     /// Returns the time for which the fetcher has waited without a byte of a response. A large
-    /// response on a slow link is no stall.
+    /// response that arrives slowly does not count as a stall.
     fn stalled_for(&self) -> Option<Duration> {
         let mut since = self.waiting_since.filter(|_| !self.followed.is_empty())?;
         if let Some((received, connected_at)) = &self.received

@@ -69,7 +69,7 @@ pub(crate) enum HeartbeatOutcome {
     Fenced,
     /// No controller has answered.
     Unanswered,
-    /// None was sent, because there is no other node.
+    /// No heartbeat was sent, because the cluster has only one node.
     Needless,
 }
 
@@ -159,7 +159,7 @@ impl LeaseTracker {
     /// Returns the way in which to send clients to other brokers, if this is the time for that.
     pub(crate) fn redirect(&self) -> Option<Redirect> {
         let Lease::Expired { fetching } = self.for_reads() else { return None };
-        // Brokers that had stopped fetching before the last confirmation are no sign of a cut.
+        // Brokers that had stopped fetching before the last confirmation do not indicate a cut.
         let expiry = from_nanos(self.expires_at.load(Relaxed));
         let mut departed = Vec::new();
         for (id, at) in self.contacts.load().fetches() {

@@ -358,7 +358,7 @@ impl SharePartition {
     }
 
     /// Returns whether it is paused, and another leader would repeat no work. Dead letters that
-    /// cannot be written are no reason to wait.
+    /// cannot be written do not delay a handover.
     pub(super) fn is_drained(&self) -> bool {
         let state = self.state.lock();
         let writes_letters =

@@ -89,7 +89,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
 }
 
 /// Seals the replicated partitions that no other broker has taken over from this one, which stops.
-/// Logs the records that only this broker has.
+/// Logs the offsets above their high watermarks, which other replicas may lack.
 pub(crate) fn seal_remaining(broker: &Broker) {
     let image = broker.image();
     let topics = broker.partitions.registry.topics();
