@@ -49,8 +49,10 @@ impl Parts {
         is_participating: &watch::Sender<bool>,
     ) -> Result<BoxFuture<'static, Result<(), String>>, String> {
         let silent = self.stale_disk.run().await?;
-        is_participating.send_replace(true);
+        // Discovery waits for the signal, and may create a cluster if it finds the log empty. So the
+        // first entry must be written before it.
         begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
+        is_participating.send_replace(true);
         let stale_disk = Arc::clone(&self.stale_disk);
         Ok(async move { stale_disk.retry_silent(silent).await }.boxed())
     }

@@ -257,6 +257,22 @@ async fn three_controllers_agree_and_continue_without_one() {
     }
 }
 
+/// Discovery starts when a node participates. Previously, it could find the log of a founder still
+/// empty, and found a second cluster with the controllers at the bootstrap addresses.
+#[tokio::test(start_paused = true)]
+async fn a_founder_is_a_member_before_it_participates() {
+    let mut quorum = Quorum::new(0);
+    quorum.open(1).await;
+    let host = Arc::clone(&quorum.hosts()[0]);
+    // A task runs as soon as it is woken, unlike the test's own future.
+    let discovery = tokio::spawn(async move {
+        let mut is_participating = host.is_participating.clone();
+        is_participating.wait_for(|yes| *yes).await.map(drop).expect("the host runs");
+        host.local.membership_entry().await.expect("the host runs")
+    });
+    assert!(discovery.await.expect("no panic").is_some());
+}
+
 /// Returns another disk with a copy of the metadata log.
 fn copied(disk: &MemDisk) -> MemDisk {
     let copy = MemDisk::new();
