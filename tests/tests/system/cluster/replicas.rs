@@ -191,6 +191,9 @@ async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     until(&client, &topic, |leader, _| leader.is_none()).await;
+    // Previously, the partition looked empty.
+    let read = run_cli(&cluster, &["topic", "consume", LOGS, "-e", "--timeout", "2s"]);
+    assert!(read.err.contains("the output is incomplete") && read.code != Some(0), "{read:?}");
     cluster.brokers[2].restart().expect("the broker restarts");
     until(&client, &topic, |leader, _| leader == Some(NodeId(3))).await;
     cluster.brokers[1].restart().expect("the broker restarts");

@@ -161,7 +161,7 @@ impl Consume {
                 note(format!("warning: still waiting, because {why}"));
             }
         }
-        Ok(())
+        remaining.check_complete(consumer)
     }
 
     /// Prints the records of a poll. Returns those beyond the record limit or the end of the range.

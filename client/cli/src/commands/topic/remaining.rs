@@ -41,6 +41,17 @@ impl Remaining {
         }
     }
 
+    /// Fails if records are still wanted, and a partition was left out because its end is unknown.
+    pub(super) fn check_complete(&self, consumer: &Consumer) -> Result<(), Failure> {
+        let Some(ends) = &self.ends else { return Ok(()) };
+        for partition in consumer.assignment() {
+            if self.count > 0 && !ends.contains_key(&partition) {
+                return Err(Failure::unknown_end(&partition));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns whether the record is at or past the offset at which reading stops.
     pub(super) fn is_beyond_end(&self, record: &Record) -> bool {
         let Some(ends) = &self.ends else { return false };
