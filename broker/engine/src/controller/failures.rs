@@ -99,10 +99,12 @@ struct Report {
 
 impl Conditions {
     pub(super) fn of(&self, broker: &Broker, key: Key) -> Condition {
-        let of_broker = match broker.read_only {
-            false => self.stage_of_stop(broker).unwrap_or(Condition::Healthy),
-            true if self.unreachable.contains(&broker.id) => Condition::Unreachable,
-            true => Condition::Full,
+        let of_broker = if !broker.read_only {
+            self.stage_of_stop(broker).unwrap_or(Condition::Healthy)
+        } else if self.unreachable.contains(&broker.id) {
+            Condition::Unreachable
+        } else {
+            Condition::Full
         };
         self.reported(broker, key).map_or(of_broker, |reported| of_broker.max(reported))
     }

@@ -134,8 +134,8 @@ fn append(
         topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let (silence, waiter) = (broker.peers.lease.silence(), pending.waker());
-    let all = AllReplicas { min_insync_replicas, silence, waiter };
+    let silence = broker.peers.lease.silence();
+    let all = AllReplicas { min_insync_replicas, silence, waiter: pending.waker() };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let mut partition = hosted.lock()?;
     partition.leader_under(&broker.peers.lease.current())?;
