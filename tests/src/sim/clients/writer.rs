@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use client::producer::{Acks, Delivered, Producer, ProducerOptions, Record};
+use client::Error;
+use client::producer::{Acks, Delivered, Delivery, Producer, ProducerOptions, Record};
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -13,6 +14,9 @@ use crate::sim::history::{Event, Mark};
 use crate::sim::plan::{Promise, WriterPlan};
 use crate::sim::promised;
 use crate::sim::world::World;
+
+/// The time for which a new writer waits for its cluster, as Java's does (`max.block.ms`).
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Writes until the deadline, and waits until every record is acknowledged or has failed.
 pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant) {
@@ -44,7 +48,7 @@ pub(in crate::sim) async fn write_while(
             let sent = world.history.now();
             let until = plan.retention.map(|retention| sent + retention);
             let promise = promised::Promise { mark, sent, until };
-            match producer.send(record).await {
+            match send_when_reachable(&producer, record).await {
                 Ok(delivery) => {
                     let world = world.clone();
                     settling.spawn(async move {
@@ -67,6 +71,20 @@ pub(in crate::sim) async fn write_while(
     producer.flush().await;
     while settling.join_next().await.is_some() {}
     producer.close().await;
+}
+
+/// Queues a record. A producer that has never reached its cluster fails at once, and a supervisor
+/// would then start its application again.
+async fn send_when_reachable(producer: &Producer, record: Record) -> Result<Delivery, Error> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    loop {
+        match producer.send(record.clone()).await {
+            Err(Error::Unreachable { .. }) if Instant::now() < deadline => {
+                sleep(Duration::from_secs(1)).await;
+            }
+            queued => return queued,
+        }
+    }
 }
 
 fn options(plan: &WriterPlan) -> ProducerOptions {

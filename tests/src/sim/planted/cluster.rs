@@ -84,8 +84,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a preferred replica outside the ISR is elected",
         by: By::Cluster,
         file: "broker/engine/src/controller/elections.rs",
-        place: "«partition.isr.contains(id)» && draft.condition(*id, key)",
-        wrong: "true",
+        place: "«partition.isr.contains(id) && draft.condition(*id, key) == Some(Condition::Healthy)»",
+        wrong: "draft.condition(*id, key) == Some(Condition::Healthy)",
     },
     Planted {
         fault: "a recreated log uses the checkpoints of its predecessor",
