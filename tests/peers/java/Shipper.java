@@ -30,8 +30,6 @@ public final class Shipper {
     }
 
     public static void main(String[] arguments) throws Exception {
-        // The client looks up the names of the brokers' addresses, and a test network has no DNS server.
-        System.setProperty("jdk.net.hosts.file", "/etc/hosts");
         Shipper shipper = new Shipper(arguments);
         switch (arguments[0]) {
             case "ship" -> shipper.ship();

@@ -36,7 +36,7 @@ pub enum Role {
 
 /// A client that is installed, but does not run yet. The installation needs the outside network.
 #[derive(Debug)]
-pub struct Installed(Library, Peer);
+pub struct InstalledClient(Library, Peer);
 
 /// A running client.
 #[derive(Debug)]
@@ -68,12 +68,12 @@ pub struct History {
 
 impl Library {
     /// Installs the library and its program.
-    pub fn install(self) -> Result<Installed> {
+    pub fn install(self) -> Result<InstalledClient> {
         let peer = match self {
             Self::Java => Peer::java("4.4.0", "Shipper")?,
             Self::Librdkafka => Peer::python("confluent-kafka", "shipper.py", &[PACKAGE])?,
         };
-        Ok(Installed(self, peer))
+        Ok(InstalledClient(self, peer))
     }
 
     /// Returns the first word of each line that it writes.
@@ -85,7 +85,7 @@ impl Library {
     }
 }
 
-impl Installed {
+impl InstalledClient {
     /// Starts the client. Its lines are padded to `line_bytes`.
     pub fn start(
         self,

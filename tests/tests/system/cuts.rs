@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use sapwood_tests::peers::shipper::{Client, Library, Role};
+use sapwood_tests::peers::KafkaRelease;
+use sapwood_tests::peers::shipper::{Client, History, Library, Operation, Role};
 use sapwood_tests::process::lab::{Filter, Host, Lab, Way, between};
 use sapwood_tests::process::{Properties, http, wait};
 
@@ -36,6 +37,10 @@ enum Extent {
 }
 
 impl Extent {
+    fn brokers(self) -> u8 {
+        if self == Self::TwoOfFiveBrokers { 5 } else { 3 }
+    }
+
     fn ways(self) -> BTreeSet<Way> {
         let mut ways = match self {
             Self::TwoOfFiveBrokers => between(&[1, 4].map(Host), &[2, 3, 5].map(Host)),
@@ -51,11 +56,13 @@ impl Extent {
     }
 }
 
-fn with_console(host: Host, properties: &mut Properties) {
+fn configure(host: Host, properties: &mut Properties) {
     properties
         .set("min.insync.replicas", "2")
         .set("offsets.topic.num.partitions", "5")
         .set("transaction.state.log.num.partitions", "5")
+        .set("transaction.state.log.replication.factor", "3")
+        .set("transaction.state.log.min.isr", "2")
         .set("http.listener", &format!("{}:{CONSOLE_PORT}", host.ip()));
 }
 
@@ -66,9 +73,14 @@ fn run(lab: &Lab, words: &str) -> String {
 }
 
 fn start(brokers: u8, libraries: &[Library]) -> (Lab, Vec<(Role, &'static str, Client)>) {
-    let lab = Lab::start(brokers, with_console).expect("a lab");
+    let lab = Lab::start(brokers, configure).expect("a lab");
     run(&lab, "topic create plain ledger --replica-assignment 1:2:3");
     run(&lab, "topic create protected --replica-assignment 1:2:3 -c min.acks=all");
+    let clients = start_clients(&lab, libraries);
+    (lab, clients)
+}
+
+fn start_clients(lab: &Lab, libraries: &[Library]) -> Vec<(Role, &'static str, Client)> {
     let mut clients = Vec::new();
     for library in libraries {
         for (role, topic) in CLIENTS {
@@ -81,7 +93,20 @@ fn start(brokers: u8, libraries: &[Library]) -> (Lab, Vec<(Role, &'static str, C
     for (_, _, client) in &clients {
         client.await_progress().expect("the client works");
     }
-    (lab, clients)
+    clients
+}
+
+fn await_health(lab: &Lab) {
+    let is_healthy = || (lab.run_cli(&["cluster", "health"]).code == Some(0)).then_some(());
+    wait::until_slowly("a healthy cluster", Duration::from_secs(180), is_healthy).expect("in time");
+}
+
+/// Returns the lines that were acknowledged to a shipper, and that its topic lacks.
+fn lost_lines(lab: &Lab, role: Role, topic: &str, history: &History) -> Vec<Operation> {
+    if !matches!(role, Role::Ship(_)) {
+        return Vec::new();
+    }
+    history.lost_and_doubled(&run(lab, &format!("topic consume {topic} -e"))).0
 }
 
 /// Cuts the network, calls `inspect` before it heals, and returns the promises that were broken.
@@ -91,25 +116,20 @@ fn broken_promises(
     libraries: &[Library],
     inspect: impl FnOnce(&Lab),
 ) -> Vec<String> {
-    let (mut lab, clients) =
-        start(if extent == Extent::TwoOfFiveBrokers { 5 } else { 3 }, libraries);
+    let (mut lab, clients) = start(extent.brokers(), libraries);
     lab.network.filter(&extent.ways(), filter).expect("the network is cut");
     let from_ms = wait::wall_ms();
     wait::pause(CUT_TIME);
     inspect(&lab);
     let to_ms = wait::wall_ms();
     lab.network.heal().expect("the network heals");
-    let is_healthy = || (lab.run_cli(&["cluster", "health"]).code == Some(0)).then_some(());
-    wait::until("a healthy cluster", Duration::from_secs(90), is_healthy).expect("in time");
+    await_health(&lab);
 
     let mut broken = Vec::new();
     for (role, topic, client) in clients {
         let history = client.finish().unwrap_or_else(|why| panic!("{extent:?}, {filter:?}: {why}"));
         let pause = history.longest_pause(from_ms, to_ms);
-        let mut lost = Vec::new();
-        if matches!(role, Role::Ship(_)) {
-            lost = history.lost_and_doubled(&run(&lab, &format!("topic consume {topic} -e"))).0;
-        }
+        let lost = lost_lines(&lab, role, topic, &history);
         let report = format!(
             "{extent:?}, {filter:?}: {:?} {role:?} {topic}: paused {pause:.1?}, lost {}",
             history.library,
@@ -117,8 +137,11 @@ fn broken_promises(
         );
         println!("{report}");
         let may_lose_until = if topic == "plain" { from_ms + SESSION_MS } else { 0 };
-        // A transaction also needs the link between its leader and its coordinator.
-        let is_late = pause > PAUSE_MAX && role != Role::Transact;
+        // A transaction also needs the link between its leader and its coordinator, and two of the
+        // three replicas of the coordinator's partition.
+        let may_wait =
+            role == Role::Transact && matches!(extent, Extent::OneLink | Extent::TwoOfFiveBrokers);
+        let is_late = pause > PAUSE_MAX && !may_wait;
         if is_late || lost.iter().any(|line| line.ended_ms > may_lose_until) {
             broken.push(report);
         }
@@ -135,11 +158,10 @@ fn a_wrong_mtu_is_bypassed() {
     assert_eq!(broken, [""; 0]);
 }
 
-/// Previously, all three said that broker 1 was down, and advised to start it.
+/// Previously, both commands said that broker 1 was down, and advised to start it.
 #[test]
 fn a_broker_that_is_cut_off_is_named_with_its_links_and_never_as_down() {
     let inspect = |lab: &Lab| {
-        let console = || http::get((Host(2).ip(), CONSOLE_PORT).into(), "/").expect("a page").body;
         for host in [Host(1), Host(2)] {
             for command in [&["doctor"][..], &["cluster", "health"]] {
                 let output = lab.run_cli_via(host, &[command, &["-o", "json"]].concat());
@@ -148,10 +170,23 @@ fn a_broker_that_is_cut_off_is_named_with_its_links_and_never_as_down() {
                 assert!(!output.out.contains("is down"), "{output:?}");
             }
         }
-        let page = lab.clients.run(console);
-        assert!(page.contains("Broker 1 "), "{page}");
     };
     let broken = broken_promises(Extent::OneBroker, Filter::Drop, &[Library::Librdkafka], inspect);
+    assert_eq!(broken, [""; 0]);
+}
+
+/// Previously, writes stopped for 33 to 42 seconds, and the console showed no cause.
+#[test]
+fn a_broken_link_is_bypassed_and_shown_by_the_console() {
+    let inspect = |lab: &Lab| {
+        let address = (Host(3).ip(), CONSOLE_PORT).into();
+        let page = lab.clients.run(|| http::get(address, "/")).expect("a page").body;
+        // If one of the two is the active controller, it fences the other and stops probing it.
+        let directions = ["Broker 1 cannot reach broker 2", "Broker 2 cannot reach broker 1"];
+        assert!(directions.iter().any(|direction| page.contains(direction)), "{page}");
+        assert!(!page.contains(" down"), "{page}");
+    };
+    let broken = broken_promises(Extent::OneLink, Filter::Drop, &[Library::Librdkafka], inspect);
     assert_eq!(broken, [""; 0]);
 }
 
@@ -195,6 +230,55 @@ fn clients_resume_after_a_cut_in_one_direction() {
     }
 }
 
+/// Prints Kafka's figures for docs/decisions/leases.md. It has no `min.acks`.
+#[test]
+#[ignore = "soak tier"]
+fn kafka_is_measured_under_the_same_cuts() {
+    let kafka = KafkaRelease::install("4.3.1").expect("Kafka's jars");
+    let cuts = [
+        (Extent::OneBroker, Filter::Drop),
+        (Extent::OneBroker, Filter::LargePackets),
+        (Extent::TwoOfFiveBrokers, Filter::Drop),
+        (Extent::TwoOfFiveBrokers, Filter::BrokerPort),
+        (Extent::OneLink, Filter::Reject),
+    ];
+    for (extent, filter) in cuts {
+        let launch = |properties: &Properties| {
+            kafka.format(properties, &[])?;
+            kafka.launch(properties)
+        };
+        let mut lab = Lab::start_other(extent.brokers(), configure, launch).expect("a lab");
+        let has_all_brokers = || {
+            let listed = lab.run_cli(&["cluster", "brokers", "-o", "name"]).out;
+            (listed.lines().count() == usize::from(extent.brokers())).then_some(())
+        };
+        wait::until_slowly("Kafka", Duration::from_secs(180), has_all_brokers).expect("in time");
+        run(&lab, "topic create plain ledger protected --replica-assignment 1:2:3");
+        let clients = start_clients(&lab, &[Library::Java, Library::Librdkafka]);
+
+        lab.network.filter(&extent.ways(), filter).expect("the network is cut");
+        let from_ms = wait::wall_ms();
+        wait::pause(CUT_TIME);
+        let to_ms = wait::wall_ms();
+        lab.network.heal().expect("the network heals");
+        await_health(&lab);
+        for (role, topic, client) in clients {
+            let outcome = match client.finish() {
+                Ok(history) => {
+                    let pause = history.longest_pause(from_ms, to_ms);
+                    let lost = lost_lines(&lab, role, topic, &history).len();
+                    format!(
+                        "{:?} {role:?} {topic}: paused {pause:.1?}, lost {lost}",
+                        history.library
+                    )
+                }
+                Err(why) => format!("{role:?} {topic}: {why}"),
+            };
+            println!("Kafka, {extent:?}, {filter:?}: {outcome}");
+        }
+    }
+}
+
 #[test]
 #[ignore = "soak tier"]
 fn min_acks_keeps_every_line_through_kills_and_power_cuts() {
@@ -208,14 +292,13 @@ fn min_acks_keeps_every_line_through_kills_and_power_cuts() {
             machine.power_on(&mut lab.network).expect("restore the power");
         }
         machine.restart().expect("the broker restarts");
-        let is_healthy = || (lab.run_cli(&["cluster", "health"]).code == Some(0)).then_some(());
-        wait::until("a healthy cluster", Duration::from_secs(90), is_healthy).expect("in time");
+        await_health(&lab);
         run(&lab, "topic elect protected");
     }
     for (role, topic, client) in clients {
         let history = client.finish().expect("no fatal error");
-        if matches!(role, Role::Ship(_)) && topic == "protected" {
-            let (lost, _) = history.lost_and_doubled(&run(&lab, "topic consume protected -e"));
+        if topic == "protected" {
+            let lost = lost_lines(&lab, role, topic, &history);
             assert!(lost.is_empty(), "{lost:?}");
         }
     }

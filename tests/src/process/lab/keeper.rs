@@ -18,7 +18,9 @@ use crate::process::wait;
 const END_MAX: Duration = Duration::from_secs(20);
 
 /// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be killed, and the disk would stay frozen.
+/// It hides the host's DNS servers, which are out of reach: Java would wait for each of them.
 const SCRIPT: &str = r#"
+mount --bind /dev/null /etc/resolv.conf 2>/dev/null
 mkdir "$1/images" && mount -t tmpfs images "$1/images" && echo ready || exit
 read -r _
 for disk in "$1"/disk-*; do fsfreeze --unfreeze "$disk" 2>/dev/null; done

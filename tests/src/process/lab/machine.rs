@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use super::disk::Disk;
 use super::network::{Host, Network};
 use super::place::Place;
-use crate::process::{Properties, Sapwood, signal};
+use crate::process::{Child, Properties, Sapwood, signal};
 
 /// The clients' port.
 pub(super) const CLIENTS: u16 = 9092;
@@ -53,6 +53,15 @@ impl Bare {
         let Self { host, disk, place, properties } = self;
         let broker = place.run(|| Sapwood::start_from(properties))?;
         Ok(Machine { host, disk, place, broker })
+    }
+
+    /// Starts another implementation of a broker.
+    pub(super) fn launch(
+        self,
+        launch: impl FnOnce(&Properties) -> Result<Child> + Send,
+    ) -> Result<(Child, Disk)> {
+        let child = self.place.run(|| launch(&self.properties))?;
+        Ok((child, self.disk))
     }
 }
 

@@ -27,7 +27,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 
 use self::machine::{Bare, CONTROLLERS};
 use super::loop_fs::may_mount;
-use super::{CmdOutput, Properties, binary};
+use super::{Child, CmdOutput, Properties, binary};
 
 /// The host on which clients run.
 pub const CLIENTS: Host = Host(0);
@@ -37,6 +37,10 @@ pub const CLIENTS: Host = Host(0);
 pub struct Lab {
     /// The brokers' machines, ordered by `node.id`, which starts at 1.
     pub machines: Vec<Machine>,
+    /// The brokers of another implementation, if these run instead.
+    other_brokers: Vec<(Child, Disk)>,
+    /// The addresses of the brokers.
+    addresses: Vec<String>,
     /// The network between them.
     pub network: Network,
     /// The namespaces in which clients run.
@@ -47,6 +51,35 @@ pub struct Lab {
 impl Lab {
     /// Starts this many brokers, each with a replica of every partition.
     pub fn start(count: u8, change: fn(Host, &mut Properties)) -> Result<Self> {
+        let (mut lab, bare) = Self::prepare(count, change)?;
+        // Start them in parallel: none of them is ready until a majority is running.
+        lab.machines = std::thread::scope(|scope| {
+            let starting: Vec<_> =
+                bare.into_iter().map(|bare| scope.spawn(|| bare.start())).collect();
+            let joined = starting.into_iter().map(|thread| {
+                thread.join().unwrap_or_else(|_| Err(anyhow!("a broker's thread panicked")))
+            });
+            joined.collect::<Result<Vec<_>>>()
+        })?;
+        Ok(lab)
+    }
+
+    /// Like [`Lab::start`], with the brokers that `launch` starts, such as Apache Kafka's. It does not
+    /// wait until they serve, and [`Lab::machines`] is empty.
+    pub fn start_other(
+        count: u8,
+        change: fn(Host, &mut Properties),
+        launch: impl Fn(&Properties) -> Result<Child> + Sync,
+    ) -> Result<Self> {
+        let (mut lab, bare) = Self::prepare(count, change)?;
+        for machine in bare {
+            lab.other_brokers.push(machine.launch(&launch)?);
+        }
+        Ok(lab)
+    }
+
+    /// Creates the network, and the machines without their brokers.
+    fn prepare(count: u8, change: fn(Host, &mut Properties)) -> Result<(Self, Vec<Bare>)> {
         is_allowed().context("this test needs root, loop devices and namespaces")?;
         // Build the binary first if necessary: that needs the outside network.
         binary()?;
@@ -55,34 +88,34 @@ impl Lab {
         let clients = network.connect(CLIENTS)?;
         let voter = |id: u8| format!("{id}@{}:{CONTROLLERS}", Host(id).ip());
         let voters = (1..=count).map(voter).collect::<Vec<_>>().join(",");
-        let bare = (1..=count).map(|id| {
-            let mut bare = Bare::new(keeper.dir(), Host(id), network.connect(Host(id))?)?;
+        let mut machines = Vec::new();
+        let mut addresses = Vec::new();
+        for host in (1..=count).map(Host) {
+            let mut bare = Bare::new(keeper.dir(), host, network.connect(host)?)?;
             bare.properties
                 .set("controller.quorum.bootstrap.servers", "")
                 .set("controller.quorum.voters", &voters)
                 .set("default.replication.factor", &count.to_string())
                 .set("offsets.topic.replication.factor", &count.to_string())
                 .set("min.insync.replicas", &(count / 2 + 1).to_string());
-            change(Host(id), &mut bare.properties);
-            Ok(bare)
-        });
-        let bare = bare.collect::<Result<Vec<_>>>()?;
-        // Start them in parallel: none of them is ready until a majority is running.
-        let machines = std::thread::scope(|scope| {
-            let starting: Vec<_> =
-                bare.into_iter().map(|bare| scope.spawn(|| bare.start())).collect();
-            let joined = starting.into_iter().map(|thread| {
-                thread.join().unwrap_or_else(|_| Err(anyhow!("a broker's thread panicked")))
-            });
-            joined.collect::<Result<Vec<_>>>()
-        })?;
-        Ok(Self { machines, network, clients, _keeper: keeper })
+            change(host, &mut bare.properties);
+            addresses.push(bare.properties.address().to_string());
+            machines.push(bare);
+        }
+        let lab = Self {
+            machines: Vec::new(),
+            other_brokers: Vec::new(),
+            addresses,
+            network,
+            clients,
+            _keeper: keeper,
+        };
+        Ok((lab, machines))
     }
 
     /// The bootstrap addresses for clients.
     pub fn bootstrap(&self) -> String {
-        let addresses = self.machines.iter().map(|machine| machine.broker.address().to_string());
-        addresses.collect::<Vec<_>>().join(",")
+        self.addresses.join(",")
     }
 
     /// Runs `sapwood` with these arguments on the clients' host, and returns its output.
@@ -92,8 +125,7 @@ impl Lab {
 
     /// Like [`Lab::run_cli`], with this broker as the only bootstrap address.
     pub fn run_cli_via(&self, Host(broker): Host, words: &[&str]) -> CmdOutput {
-        let broker = &self.machines[usize::from(broker) - 1].broker;
-        self.run_cli_at(&broker.address().to_string(), words)
+        self.run_cli_at(&self.addresses[usize::from(broker) - 1], words)
     }
 
     fn run_cli_at(&self, servers: &str, words: &[&str]) -> CmdOutput {
