@@ -33,7 +33,8 @@ const EXTENTS_WAIT: Duration = Duration::from_millis(500);
 pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
 /// The time that a fenced broker may take. It is probably down, and should not slow down every page.
-const FENCED_WAIT: Duration = Duration::from_millis(300);
+/// It is longer than [`MEASURE_WAIT`], so that a busy broker is not taken for one that is down.
+const FENCED_WAIT: Duration = Duration::from_secs(1);
 
 /// The size of the largest answer that is parsed on a thread that also serves clients.
 const INLINE_BYTES_MAX: usize = 128 * 1024;

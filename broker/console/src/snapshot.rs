@@ -92,7 +92,9 @@ impl ClusterSnapshot {
         answers: Vec<(NodeId, PeerResponse<Report>)>,
         quorum: QuorumInfo,
     ) -> Self {
-        let (image, controller) = (broker.image(), confirmed_leader(&quorum));
+        let image = broker.image();
+        // A controller can answer questions while its changes do not reach this node.
+        let controller = confirmed_leader(&quorum).filter(|_| !broker.peers().is_unanswered());
         let is_broker = broker.config().node.process_roles.broker;
         let members = answers.into_iter().filter_map(|(id, answer)| {
             let registered = image.brokers().get(id)?;

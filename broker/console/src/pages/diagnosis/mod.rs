@@ -9,7 +9,7 @@ mod tests;
 
 use client::health::{Condition, NodeFacts, Outage, UnavailableBroker, Voter, broker_name};
 use protocol::extension::PeerFailure;
-use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
 use super::words::{self, agree, count};
@@ -48,14 +48,8 @@ pub(super) fn diagnose(
 ) -> Vec<Finding> {
     let unexplained = snapshot.troubled.iter().collect();
     let mut diagnosis = Diagnosis { snapshot, may_name, unexplained, findings: Vec::new() };
-    if snapshot.controller.is_none() {
-        let active = snapshot.members.iter().find(|member| {
-            member.id != snapshot.here
-                && member.report.as_ref().is_some_and(|report| report.is_active_controller)
-        });
-        if snapshot.is_cut_off || active.is_some() {
-            return vec![cut_off(snapshot.here, active.map(|member| member.id))];
-        }
+    if let Some(finding) = cut_off(snapshot) {
+        return vec![finding];
     }
     for outage in node_facts(snapshot).outages() {
         diagnosis.outage(outage);
@@ -74,27 +68,44 @@ pub(super) fn diagnose(
 }
 
 /// Returns the only finding of a node that is cut off, because its view of the other nodes is out of date.
-fn cut_off(here: NodeId, controller: Option<NodeId>) -> Finding {
+fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
+    if snapshot.controller.is_some() {
+        return None;
+    }
+    let here = snapshot.here;
+    let mut is_alone = true;
+    let mut controller = None;
+    for member in snapshot.members.iter().filter(|member| member.id != here) {
+        let Some(report) = &member.report else { continue };
+        is_alone = false;
+        let lacks_controller = report.peer_failures.iter().any(|(broker, _)| broker.is_none());
+        if report.is_active_controller {
+            controller = Some(format!("the active controller, node {}", member.id));
+        } else if snapshot.is_cut_off && !lacks_controller && controller.is_none() {
+            controller = Some(format!("the active controller, which broker {} reaches", member.id));
+        }
+    }
     let (cause, effect, advice) = match controller {
-        Some(id) => (
-            format!("This node ({here}) is cut off from the active controller, node {id}."),
+        Some(controller) => (
+            format!("This node ({here}) is cut off from {controller}."),
             "Its view of the cluster is out of date. The other nodes may still serve clients.",
             "Open the console of another broker, and check the network between the nodes.",
         ),
         // A machine without power is as silent as one behind a broken network.
-        None => (
+        None if snapshot.is_cut_off && is_alone => (
             format!("No other node responds to this node ({here})."),
             "Either their machines are down, or this node is cut off from them and its view of the cluster is out of date.",
             "Open the console of another broker. If it loads, check the network between the nodes. Otherwise, start the other nodes.",
         ),
+        None => return None,
     };
-    Finding {
+    Some(Finding {
         severity: Severity::Critical,
         cause,
         effects: vec![effect.into()],
         advice: advice.into(),
         details: "/brokers".into(),
-    }
+    })
 }
 
 struct Diagnosis<'a> {

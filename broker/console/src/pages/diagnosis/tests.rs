@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::ids::TimestampMs;
+use protocol::ids::{NodeId, TimestampMs};
 
 use super::*;
 use crate::report::{Report, Usage};
@@ -124,6 +124,9 @@ fn a_node_that_is_cut_off_does_not_blame_the_others() {
         diagnose(snapshot, &|_| true).into_iter().map(|finding| finding.cause).collect()
     };
     assert_eq!(causes(&snapshot), ["No other node responds to this node (1)."]);
+    snapshot.members[1].report = Some(Report::default());
+    let one_link = "This node (1) is cut off from the active controller, which broker 2 reaches.";
+    assert_eq!(causes(&snapshot), [one_link]);
     snapshot.is_cut_off = false;
     snapshot.members[1].report = Some(Report { is_active_controller: true, ..Report::default() });
     assert_eq!(causes(&snapshot), ["This node (1) is cut off from the active controller, node 2."]);
