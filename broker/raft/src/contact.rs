@@ -30,7 +30,10 @@ pub(crate) struct Contact(Arc<Mutex<Times>>);
 
 #[derive(Debug, Default)]
 struct Times {
+    /// The arrival of the last message, or the later time at which the wait for one was restarted.
     message: Option<Instant>,
+    /// The arrival of the last message.
+    arrival: Option<Instant>,
     heartbeat: Option<Instant>,
     /// The arrival of the last message from a leader that Raft has accepted.
     leader: Option<Instant>,
@@ -40,6 +43,7 @@ impl Contact {
     pub(crate) fn note(&self, message: &Message) {
         let (mut times, now) = (self.0.lock(), Some(Instant::now()));
         times.message = now;
+        times.arrival = now;
         if matches!(message, Message::Submit(Submit { request: Request::Heartbeat(_), .. })) {
             times.heartbeat = now;
         }
@@ -55,6 +59,11 @@ impl Contact {
     pub(crate) fn rest_left(&self) -> Option<Duration> {
         let arrived = self.0.lock().leader?;
         REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
+    }
+
+    /// Returns whether a message has arrived within the time of two calls from a follower.
+    pub(crate) fn is_recent(&self, session: Duration) -> bool {
+        self.0.lock().arrival.is_some_and(|at| at.elapsed() < 2 * session / CHECKS)
     }
 
     /// Returns whether all nodes, or all of several brokers, have fallen silent. If those brokers are dead, the successor never hears

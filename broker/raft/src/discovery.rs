@@ -25,6 +25,7 @@ use tokio::time::{sleep, timeout};
 
 use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
 use super::host::RaftHost;
+use super::membership::HEARD_WITHIN;
 use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
 use super::network::Lane;
 use super::start_error::StartError;
@@ -120,7 +121,8 @@ impl RaftHost {
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_current = !has_moved && member.features == me.features;
             let is_settled = is_current && (votes || options.role == QuorumRole::Observer);
-            if is_settled && has_joined() && (self.is_leader() || self.local.hears_leader()) {
+            let is_heard = self.is_leader() || self.local.hears_leader(2 * HEARD_WITHIN);
+            if is_settled && has_joined() && is_heard {
                 failed_checks = 0;
                 sleep(MEMBERSHIP_CHECK_INTERVAL).await;
                 continue;

@@ -21,6 +21,7 @@ use super::message::{Message, Response, Submit, Submitted};
 use super::network::{Lane, Transport};
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::LocalMember;
+use super::start::ELECTION_MS;
 
 /// Gives access to this node's copy of the cluster metadata, and submits changes to it.
 pub struct RaftHost {
@@ -145,6 +146,16 @@ impl RaftHost {
     pub fn stale_for(&self) -> Option<Duration> {
         let (awaited, since) = (*self.awaited.lock())?;
         (self.applied() < awaited).then(|| since.elapsed())
+    }
+
+    /// Returns whether the connections of the quorum to this node work. If not, it may miss changes
+    /// although its own requests are answered. `session` is `broker.session.timeout.ms`.
+    pub fn is_reachable(&self, session: Duration) -> bool {
+        if !self.is_leader() {
+            return self.local.hears_leader(Duration::from_millis(ELECTION_MS.0));
+        }
+        // An active controller that nobody reaches is about to resign, and will not hear its successor.
+        self.quorum.borrow().voters.len() == 1 || self.local.contact().is_recent(session)
     }
 
     /// Returns this node's current copy of the committed image.

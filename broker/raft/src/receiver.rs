@@ -20,7 +20,7 @@ use super::confirmed::Confirmations;
 use super::contact::Contact;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
-use super::membership::{HEARD_WITHIN, Members};
+use super::membership::Members;
 use super::message::{
     Confirmation, Fetch, LastKnownState, Message, NodeInfo, Response, SnapshotChunk, Submit,
     Submitted,
@@ -52,8 +52,10 @@ pub(crate) trait LocalMember: Send + Sync {
     fn adopted(&self) -> Option<&Adopted>;
     /// Returns the controllers that have introduced themselves to this node.
     fn introduced(&self) -> Vec<NodeInfo>;
-    /// Returns whether the active controller still sends this node the metadata log.
-    fn hears_leader(&self) -> bool;
+    /// Returns whether the active controller has sent this node entries or a heartbeat within this time.
+    fn hears_leader(&self, within: Duration) -> bool;
+    /// Returns the times at which other nodes last reached this one.
+    fn contact(&self) -> &Contact;
 }
 
 /// The maximum number of introductions that are remembered.
@@ -206,9 +208,13 @@ impl LocalMember for Receiver {
         self.adopted.as_deref()
     }
 
-    fn hears_leader(&self) -> bool {
+    fn hears_leader(&self, within: Duration) -> bool {
         let now = self.clock.instant();
-        self.heard.lock().is_some_and(|at| now.since(at) < 2 * HEARD_WITHIN)
+        self.heard.lock().is_some_and(|at| now.since(at) < within)
+    }
+
+    fn contact(&self) -> &Contact {
+        &self.contact
     }
 
     fn introduced(&self) -> Vec<NodeInfo> {

@@ -190,6 +190,21 @@ fn a_broken_link_is_bypassed_and_shown_by_the_console() {
     assert_eq!(broken, [""; 0]);
 }
 
+/// Previously, the controller's answers to its heartbeats extended the lease of a leader that did
+/// not learn of its replacement, and its console said that the cluster was healthy.
+#[test]
+#[ignore = "soak tier"]
+fn a_broker_behind_a_firewall_gives_up_its_lease() {
+    let inspect = |lab: &Lab| {
+        let address = (Host(1).ip(), CONSOLE_PORT).into();
+        let page = lab.clients.run(|| http::get(address, "/")).expect("a page").body;
+        assert!(page.contains("This node (1) is cut off from the active controller"), "{page}");
+    };
+    let broken =
+        broken_promises(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);
+    assert_eq!(broken, [""; 0]);
+}
+
 fn check_each_filter(extent: Extent) {
     let mut broken = Vec::new();
     for filter in Filter::ALL {

@@ -79,7 +79,15 @@ async fn send_heartbeats(
         logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         let outcome = match answer {
-            Ok(Ok(HeartbeatReply { fenced: false, .. })) => HeartbeatOutcome::Confirmed,
+            // The reply says only that the broker is not fenced. Its partitions can move without
+            // that, and it would not learn of it if its ports were blocked.
+            Ok(Ok(HeartbeatReply { fenced: false, .. })) => {
+                if broker.controller.is_reachable(broker.config().node.broker_session_timeout) {
+                    HeartbeatOutcome::Confirmed
+                } else {
+                    HeartbeatOutcome::Unanswered
+                }
+            }
             Ok(_) => HeartbeatOutcome::Fenced,
             Err(_) => HeartbeatOutcome::Unanswered,
         };
@@ -89,7 +97,7 @@ async fn send_heartbeats(
         }
         logged.silence(broker.peers.is_unanswered());
         let pause = match answer {
-            Ok(Ok(HeartbeatReply { fenced, .. })) if !fenced || !caught_up => interval,
+            Ok(Ok(_)) if outcome == HeartbeatOutcome::Confirmed || !caught_up => interval,
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
                 register_again(&broker, &registration).await;
                 SOON

@@ -63,7 +63,11 @@ impl Peers {
         }
         // The election of a controller takes less than that.
         if self.lease.unanswered_for().is_some_and(|time| time >= self.session() / 2) {
-            let reason = "its heartbeats get no answer".to_owned();
+            let reason = match self.controller.stale_for() {
+                Some(_) => "no metadata arrives; check the connections in the opposite direction",
+                None => "its heartbeats get no answer",
+            };
+            let reason = reason.to_owned();
             failures.push(PeerFailure { broker: None, is_login_refused: false, reason });
         }
         failures

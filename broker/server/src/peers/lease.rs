@@ -67,7 +67,7 @@ pub(crate) enum HeartbeatOutcome {
     Confirmed,
     /// The controller has fenced this broker, or does not know its process.
     Fenced,
-    /// No controller has answered.
+    /// No controller has answered, or the controllers cannot connect to this node.
     Unanswered,
     /// No heartbeat was sent, because the cluster has only one node.
     Needless,

@@ -49,10 +49,12 @@ pub enum Filter {
     ControllerPort,
     /// Full-size ones, silently, as with a wrong MTU.
     LargePackets,
+    /// Those to both ports, but not the responses from them, as with a firewall on the receiver.
+    Inbound,
 }
 
 impl Filter {
-    /// All filters.
+    /// The filters that can affect both directions of a link.
     pub const ALL: [Self; 5] =
         [Self::Drop, Self::Reject, Self::BrokerPort, Self::ControllerPort, Self::LargePackets];
 }
@@ -125,6 +127,11 @@ impl Network {
                     let port = if filter == Filter::BrokerPort { CLIENTS } else { CONTROLLERS };
                     rules.push(format!("{way} ipproto tcp dport {port} blackhole"));
                     rules.push(format!("{way} ipproto tcp sport {port} blackhole"));
+                }
+                Filter::Inbound => {
+                    for port in [CLIENTS, CONTROLLERS] {
+                        rules.push(format!("{way} ipproto tcp dport {port} blackhole"));
+                    }
                 }
                 Filter::LargePackets => {
                     let route = format!("{} dev to-{} mtu lock 1400", to.ip(), to.0);
