@@ -310,8 +310,15 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
     let names: Vec<_> = phases.iter().filter_map(|phase| phase["name"].as_str()).collect();
     assert_eq!(names, ["quiet", "climb", "readers away", "level"]);
     assert_eq!(all["records"], 120 + 240 + 360 + 120);
-    let read = |phase: usize| phases[phase]["recordsReadPerSecond"].as_f64().expect("a rate");
-    assert!(read(3) > read(2), "consumers do not catch up: {phases:?}");
+    // A slow machine may delay the catching up beyond the last phase, so its rate proves nothing.
+    assert_eq!(all["verified"]["lost"], 0, "consumers do not catch up");
+    // Two subscriptions read each record, but not those that are written while they are away.
+    let mut read_early = 0.0;
+    for phase in &phases[..3] {
+        let rate = phase["recordsReadPerSecond"].as_f64().expect("a rate");
+        read_early += rate * phase["seconds"].as_f64().expect("a duration");
+    }
+    assert!(read_early < 2.0 * (120.0 + 240.0 + 360.0 / 2.0), "consumers do not pause: {phases:?}");
     assert!(all["transactionsCommitted"].as_u64() > Some(10), "{}", printed.out);
 }
 
