@@ -13,6 +13,7 @@ fn consistent_backups_restore_a_possible_state() {
 }
 
 #[test]
+#[ignore = "soak tier"]
 fn a_seed_with_a_restore_gives_the_same_run_each_time() {
     assert_repeatable(0, Partial(Backups));
 }

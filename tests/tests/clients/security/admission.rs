@@ -5,6 +5,7 @@ use sapwood_tests::peers::Kind;
 use sapwood_tests::peers::apache::ApacheKafka;
 
 #[test]
+#[ignore = "soak tier"]
 fn kafka_admits_the_clients_that_the_matrix_expects() {
     let matrix = Matrix::generate();
     let _kafka = ApacheKafka::start_with(|properties| matrix.configure(properties)).expect("Kafka");
