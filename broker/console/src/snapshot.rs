@@ -93,7 +93,7 @@ impl ClusterSnapshot {
         quorum: QuorumInfo,
     ) -> Self {
         let image = broker.image();
-        // A controller can answer questions while its changes do not reach this node.
+        // The controller may answer requests even though its metadata updates no longer reach this node.
         let controller = confirmed_leader(&quorum).filter(|_| !broker.peers().is_unanswered());
         let is_broker = broker.config().node.process_roles.broker;
         let members = answers.into_iter().filter_map(|(id, answer)| {

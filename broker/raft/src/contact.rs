@@ -30,9 +30,9 @@ pub(crate) struct Contact(Arc<Mutex<Times>>);
 
 #[derive(Debug, Default)]
 struct Times {
-    /// The arrival of the last message, or the later time at which the wait for one was restarted.
+    /// When the last message arrived or the timer was last reset, whichever is later.
     message: Option<Instant>,
-    /// The arrival of the last message.
+    /// When the last message arrived. A reset does not change it.
     arrival: Option<Instant>,
     heartbeat: Option<Instant>,
     /// The arrival of the last message from a leader that Raft has accepted.
@@ -61,7 +61,7 @@ impl Contact {
         REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
 
-    /// Returns whether a message has arrived within the time of two calls from a follower.
+    /// Returns whether a message has arrived within the last two check intervals.
     pub(crate) fn is_recent(&self, session: Duration) -> bool {
         self.0.lock().arrival.is_some_and(|at| at.elapsed() < 2 * session / CHECKS)
     }

@@ -148,13 +148,14 @@ impl RaftHost {
         (self.applied() < awaited).then(|| since.elapsed())
     }
 
-    /// Returns whether the connections of the quorum to this node work. If not, it may miss changes
-    /// although its own requests are answered. `session` is `broker.session.timeout.ms`.
+    /// Returns whether the other controllers can connect to this node. If not, it may miss changes
+    /// even though its own requests succeed. `session` is `broker.session.timeout.ms`.
     pub fn is_reachable(&self, session: Duration) -> bool {
         if !self.is_leader() {
             return self.local.hears_leader(Duration::from_millis(ELECTION_MS.0));
         }
-        // An active controller that nobody reaches is about to resign, and will not hear its successor.
+        // If no other node can reach the active controller, it will soon resign. It will then get no
+        // messages from the new leader either.
         self.quorum.borrow().voters.len() == 1 || self.local.contact().is_recent(session)
     }
 

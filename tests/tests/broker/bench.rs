@@ -310,9 +310,9 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
     let names: Vec<_> = phases.iter().filter_map(|phase| phase["name"].as_str()).collect();
     assert_eq!(names, ["quiet", "climb", "readers away", "level"]);
     assert_eq!(all["records"], 120 + 240 + 360 + 120);
-    // A slow machine may delay the catching up beyond the last phase, so its rate proves nothing.
+    // On a slow machine, consumers may catch up only after the last phase, so ignore its rate.
     assert_eq!(all["verified"]["lost"], 0, "consumers do not catch up");
-    // Two subscriptions read each record, but not those that are written while they are away.
+    // There are two subscriptions. Neither reads the records of the third phase until it is over.
     let mut read_early = 0.0;
     for phase in &phases[..3] {
         let rate = phase["recordsReadPerSecond"].as_f64().expect("a rate");

@@ -79,8 +79,8 @@ async fn send_heartbeats(
         logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         let outcome = match answer {
-            // The reply says only that the broker is not fenced. Its partitions can move without
-            // that, and it would not learn of it if its ports were blocked.
+            // The reply says only that the broker is not fenced. Its partitions can still be moved,
+            // and with its ports blocked it would never find out.
             Ok(Ok(HeartbeatReply { fenced: false, .. })) => {
                 if broker.controller.is_reachable(broker.config().node.broker_session_timeout) {
                     HeartbeatOutcome::Confirmed

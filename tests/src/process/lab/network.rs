@@ -49,7 +49,7 @@ pub enum Filter {
     ControllerPort,
     /// Full-size ones, silently, as with a wrong MTU.
     LargePackets,
-    /// Those to both ports, but not the responses from them, as with a firewall on the receiver.
+    /// Those sent to either port, as with an inbound firewall. The target can still connect out.
     Inbound,
 }
 
