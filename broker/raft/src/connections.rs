@@ -31,8 +31,9 @@ pub const RAFT_API: i16 = i16::from_be_bytes(*b"SW");
 /// The version of the frame around a message. The message itself has a separate version.
 const VERSION: i16 = 0;
 
-/// The time without a response after which a connection is replaced.
-const SILENCE_MAX: Duration = Duration::from_secs(3);
+/// The time without a response after which a connection is replaced. Heartbeats that still arrive
+/// through it put off the fencing of a broker that gets no answers.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The timeout for connecting to a machine.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);

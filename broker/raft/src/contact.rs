@@ -71,7 +71,7 @@ impl Contact {
     fn is_lost(&self, brokers: usize, session: Duration) -> bool {
         let times = self.0.lock();
         let is_older = |time: Option<Instant>, age| time.is_some_and(|at| at.elapsed() >= age);
-        is_older(times.message, session / 2)
+        is_older(times.message, session / 3)
             || (brokers > 1 && is_older(times.heartbeat, session * 2 / 3))
     }
 

@@ -154,8 +154,10 @@ async fn beat(
     wait: Duration,
 ) -> Result<Result<HeartbeatReply, ApiError>, SubmitError> {
     // A broker that no longer receives the metadata would ignore new leaders, topics and ISRs.
-    let want_fence =
-        broker.controller.stale_for() >= Some(broker.config().node.broker_session_timeout);
+    // Without a lease it turns clients away already, so the wait is shorter.
+    let session = broker.config().node.broker_session_timeout;
+    let stale_max = if broker.peers.lease.current().is_confirmed() { session } else { session / 3 };
+    let want_fence = broker.controller.stale_for() >= Some(stale_max);
     let heartbeat = Heartbeat {
         id: broker.node_id,
         epoch: broker.epoch(),

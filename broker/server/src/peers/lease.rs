@@ -270,8 +270,9 @@ impl Redirect {
     }
 
     /// Returns whether half of the followers have gone, so that the other side probably has the quorum.
+    /// A broker without followers cannot tell, and assumes so: it would name replaced leaders for ever.
     pub(crate) fn is_minority(&self) -> bool {
-        self.departed.len() >= self.fetching.len().max(1)
+        self.departed.len() >= self.fetching.len()
     }
 }
 
