@@ -21,7 +21,7 @@ use super::events::{Events, EventsCopy};
 use super::history::{History, SAMPLE_INTERVAL, Track};
 use super::lag::{self, GroupLag};
 use super::lag_history::LagHistory;
-use super::report::{LogDir, Report, Usage};
+use super::report::{Failure, LogDir, Report, Usage};
 
 /// The time that a broker waits for its own disks and coordinators before it answers without them.
 const MEASURE_WAIT: Duration = Duration::from_millis(800);
@@ -222,7 +222,7 @@ impl Observer {
             connections: listeners.iter().map(|(_, listener)| listener.connections.get()).sum(),
             certificates: certificates.filter(|(_, expiry)| *expiry > 0).collect(),
             fenced_since,
-            peer_failures: failures.into_iter().map(|it| (it.broker, it.reason)).collect(),
+            peer_failures: failures.into_iter().map(Failure).collect(),
             rates: history.all().now(),
             history: history.all().rates(),
             topic_rates: history.busy_topics(),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use protocol::extension::StoreState;
+use protocol::extension::{PeerFailure, StoreState};
 use serde::{Deserialize, Serialize};
 use server::Broker;
 use server::logs::dirs::space::space;
@@ -38,8 +38,8 @@ pub(crate) struct Report {
     pub(crate) certificates: BTreeMap<Arc<str>, i64>,
     /// The time at which it saw each fenced broker being fenced, in milliseconds since the Unix epoch.
     pub(crate) fenced_since: BTreeMap<i32, i64>,
-    /// The nodes that it cannot reach: a broker or else the controllers, with the symptom.
-    pub(crate) peer_failures: Vec<(Option<i32>, String)>,
+    /// The nodes that it cannot work with.
+    pub(crate) peer_failures: Vec<Failure>,
     pub(crate) rates: Rates,
     /// The rates of the last hour, oldest first.
     pub(crate) history: Vec<Rates>,
@@ -103,6 +103,20 @@ pub(crate) struct Usage {
     pub(crate) hanging: Vec<(String, i32)>,
     /// `None` without an object store.
     pub(crate) store: Option<Store>,
+}
+
+/// A failure between the broker and another node.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) struct Failure(#[serde(with = "FailureFields")] pub(crate) PeerFailure);
+
+/// The JSON form of a [`PeerFailure`].
+#[derive(Deserialize, Serialize)]
+#[serde(remote = "PeerFailure")]
+struct FailureFields {
+    broker: Option<i32>,
+    is_login_refused: bool,
+    is_inbound: bool,
+    reason: String,
 }
 
 /// The state of the broker's object store.

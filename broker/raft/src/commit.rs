@@ -8,6 +8,7 @@ use std::time::Duration;
 use engine::controller::{LogSpace, Proposal};
 use openraft::errors::{ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError};
 use openraft::{ReadPolicy, ServerState};
+use storage::dir::DirectoryId;
 use tokio::time::timeout;
 
 use super::state_machine::Raft;
@@ -95,14 +96,20 @@ impl From<RaftError<Types, LinearizableReadError<Types>>> for Outcome {
 
 /// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a timeout.
 pub(crate) async fn hand_over(raft: &Raft) {
-    let mut metrics = raft.metrics();
-    let now = metrics.borrow().clone();
+    let now = raft.metrics().borrow().clone();
     let voters: BTreeSet<_> = now.membership_config.membership().voter_ids().collect();
     let others = now.replication.iter().flatten();
     let others = others.filter(|(id, _)| **id != now.id && voters.contains(*id));
     let furthest = others.max_by_key(|(_, last)| last.map(|last| last.index));
-    let Some((to, _)) = furthest.filter(|_| now.state == ServerState::Leader) else { return };
-    if raft.trigger().transfer_leader(*to).await.is_ok() {
+    if let Some((successor, _)) = furthest.filter(|_| now.state == ServerState::Leader) {
+        transfer_leadership(raft, *successor).await;
+    }
+}
+
+/// Asks this voter to stand for election, and waits briefly until this node no longer leads.
+pub(crate) async fn transfer_leadership(raft: &Raft, successor: DirectoryId) {
+    if raft.trigger().transfer_leader(successor).await.is_ok() {
+        let mut metrics = raft.metrics();
         let is_led = async {
             while metrics.borrow().state == ServerState::Leader {
                 if metrics.changed().await.is_err() {

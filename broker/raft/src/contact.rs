@@ -1,20 +1,24 @@
-//! Contact: an active controller that others cannot reach resigns, instead of fencing every broker.
+//! Contact: an active controller that most voters cannot reach resigns, instead of fencing their brokers.
 //!
-//! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work. Heartbeats come in, however, and all
-//! sessions would expire. Each other voter therefore calls the leader regularly, as Kafka's voters do with their fetches (KIP-595).
+//! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work. Heartbeats come in, however, and the
+//! sessions would expire. Each other voter therefore calls the leader regularly, as Kafka's voters do with their fetches (KIP-595),
+//! and the leader needs the calls of a majority (KIP-996 calls this Check Quorum).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::Request;
 use parking_lot::Mutex;
+use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use super::commit::hand_over;
+use super::commit::transfer_leadership;
 use super::failure_detector::FailureDetector;
 use super::message::{Message, Submit};
 use super::network::Lane;
+use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::start::ELECTION_MS;
 use super::state_machine::Raft;
 
@@ -30,22 +34,25 @@ pub(crate) struct Contact(Arc<Mutex<Times>>);
 
 #[derive(Debug, Default)]
 struct Times {
-    /// When the last message arrived or the timer was last reset, whichever is later.
-    message: Option<Instant>,
-    /// When the last message arrived. A reset does not change it.
-    arrival: Option<Instant>,
+    /// The arrival of the last message from each voter.
+    voters: BTreeMap<NodeId, Instant>,
+    /// The last time at which the voters had no reason to call this node.
+    reset: Option<Instant>,
+    /// The arrival of the last heartbeat of a broker, since `reset`.
     heartbeat: Option<Instant>,
     /// The arrival of the last message from a leader that Raft has accepted.
     leader: Option<Instant>,
 }
 
 impl Contact {
-    pub(crate) fn note(&self, message: &Message) {
-        let (mut times, now) = (self.0.lock(), Some(Instant::now()));
-        times.message = now;
-        times.arrival = now;
+    /// Notes the arrival of a message. `voter` is its sender, if that is a voter.
+    pub(crate) fn note(&self, voter: Option<NodeId>, message: &Message) {
+        let mut times = self.0.lock();
+        if let Some(voter) = voter {
+            times.voters.insert(voter, Instant::now());
+        }
         if matches!(message, Message::Submit(Submit { request: Request::Heartbeat(_), .. })) {
-            times.heartbeat = now;
+            times.heartbeat = Some(Instant::now());
         }
     }
 
@@ -61,52 +68,89 @@ impl Contact {
         REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
 
-    /// Returns whether a message has arrived within the last two check intervals.
-    pub(crate) fn is_recent(&self, session: Duration) -> bool {
-        self.0.lock().arrival.is_some_and(|at| at.elapsed() < 2 * session / CHECKS)
+    /// Returns whether a majority has reached this leader within the last two check intervals.
+    pub(crate) fn is_recent(&self, quorum: &QuorumInfo, session: Duration) -> bool {
+        self.has_majority(quorum, 2 * session / CHECKS)
     }
 
-    /// Returns whether all nodes, or all of several brokers, have fallen silent. If those brokers are dead, the successor never hears
-    /// them, and fences them.
-    fn is_lost(&self, brokers: usize, session: Duration) -> bool {
+    /// Returns whether this leader may extend the sessions of brokers. One that is about to resign must
+    /// not, or their leases would outlast the sessions that its successor counts.
+    pub(crate) fn may_confirm(&self, quorum: &QuorumInfo, session: Duration) -> bool {
+        quorum.is_followed() && !self.lacks_majority_for(quorum, 2 * session / CHECKS)
+    }
+
+    /// Returns whether the voters that have reached this leader within this time are a majority with it.
+    fn has_majority(&self, quorum: &QuorumInfo, within: Duration) -> bool {
         let times = self.0.lock();
-        let is_older = |time: Option<Instant>, age| time.is_some_and(|at| at.elapsed() >= age);
-        is_older(times.message, session / 3)
-            || (brokers > 1 && is_older(times.heartbeat, session * 2 / 3))
+        let mut count = 0;
+        for voter in &quorum.voters {
+            let is_recent = times.voters.get(&voter.id).is_some_and(|at| at.elapsed() < within);
+            if is_recent || Some(voter.id) == quorum.leader {
+                count += 1;
+            }
+        }
+        count * 2 > quorum.voters.len()
+    }
+
+    /// Returns whether the voters have had this long to reach this leader, and most have not.
+    fn lacks_majority_for(&self, quorum: &QuorumInfo, time: Duration) -> bool {
+        let is_due = self.0.lock().reset.is_some_and(|at| at.elapsed() >= time);
+        is_due && !self.has_majority(quorum, time)
+    }
+
+    /// Returns whether most voters, or all of several brokers, have fallen silent. If those brokers are dead, the successor never hears
+    /// them, and fences them.
+    fn is_lost(&self, quorum: &QuorumInfo, brokers: usize, session: Duration) -> bool {
+        let heartbeat = self.0.lock().heartbeat;
+        self.lacks_majority_for(quorum, session / 3)
+            || (brokers > 1 && heartbeat.is_some_and(|at| at.elapsed() >= session * 2 / 3))
+    }
+
+    /// Returns the voter to hand over to: of those that this leader reaches, the one that has not
+    /// reached it for the longest time. One that still does may be behind the same firewall.
+    fn successor<'a>(&self, quorum: &'a QuorumInfo) -> Option<&'a ReplicaInfo> {
+        let times = self.0.lock();
+        let others = quorum.voters.iter().filter(|voter| Some(voter.id) != quorum.leader);
+        let responsive = others.filter(|voter| voter.is_responsive());
+        responsive.min_by_key(|voter| times.voters.get(&voter.id))
     }
 
     fn reset(&self) {
         let mut times = self.0.lock();
-        times.message = Some(Instant::now());
+        times.reset = Some(Instant::now());
         times.heartbeat = None;
     }
 
     /// Calls the leader, or checks that others call this node. Runs for as long as the controller's loop.
     pub(crate) async fn watch(self, raft: Raft, peers: FailureDetector, session: Duration) {
-        let FailureDetector { node, images, mut quorum, transport, .. } = peers;
-        let votes = |now: &super::QuorumInfo| {
-            now.voters.len() > 1 && now.voters.iter().any(|voter| voter.id == node)
-        };
-        while quorum.wait_for(votes).await.is_ok() {
-            let leader = quorum.borrow().leading().cloned();
+        let FailureDetector { node, images, quorum: mut quorums, transport, .. } = peers;
+        let votes = |quorum: &QuorumInfo| quorum.voters.len() > 1 && quorum.is_voter(node);
+        while quorums.wait_for(votes).await.is_ok() {
+            let quorum = quorums.borrow().clone();
             let brokers = images.borrow().brokers().active().filter(|one| one.id != node).count();
-            match leader {
-                Some(leader) if leader.id != node => {
+            if quorum.leader != Some(node) || !quorum.is_followed() {
+                self.reset();
+            } else if self.is_lost(&quorum, brokers, session) {
+                warn!("other nodes cannot reach this controller's listener; handing over");
+                if let Some(successor) = self.successor(&quorum) {
+                    transfer_leadership(&raft, successor.directory_id).await;
+                }
+                self.reset();
+            }
+            let call_and_pause = async {
+                if let Some(leader) = quorum.leading().filter(|leader| leader.id != node) {
                     let message = Message::Describe.encode(Some(leader.directory_id), node);
                     let call = transport.call(&leader.endpoints, Lane::Urgent, message);
                     drop(timeout(session / 6, call).await);
-                    self.reset();
                 }
-                Some(_) if !quorum.borrow().is_followed() => self.reset(),
-                Some(_) if self.is_lost(brokers, session) => {
-                    warn!("other nodes cannot reach this controller's listener; handing over");
-                    hand_over(&raft).await;
-                    self.reset();
-                }
-                Some(_) => {}
-                None => self.reset(),
+                sleep(session / CHECKS).await;
+            };
+            // A new leader expects a call soon, and the one to its predecessor may hang.
+            tokio::select! {
+                biased;
+                _ = quorums.wait_for(|now| now.leader != quorum.leader) => self.reset(),
+                () = call_and_pause => {}
             }
-            sleep(session / CHECKS).await;
         }
     }
 }

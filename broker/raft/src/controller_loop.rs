@@ -308,7 +308,9 @@ impl ControllerLoop {
             request.known = membership::known_features(&self.parts.raft.metrics().borrow());
         }
         let is_heartbeat = matches!(submission.request, Request::Heartbeat(_));
-        let may_answer = !is_heartbeat || self.quorum.borrow().is_followed();
+        let session = self.deps.controller.session_timeout;
+        let may_answer =
+            !is_heartbeat || self.parts.contact.may_confirm(&self.quorum.borrow(), session);
         match &mut self.role {
             Role::Active(_, controller) if may_answer => {
                 controller.submit(self.deps.platform.clock.now(), submission)

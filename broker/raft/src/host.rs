@@ -154,9 +154,9 @@ impl RaftHost {
         if !self.is_leader() {
             return self.local.hears_leader(Duration::from_millis(ELECTION_MS.0));
         }
-        // If no other node can reach the active controller, it will soon resign. It will then get no
+        // If most voters cannot reach the active controller, it will soon resign. It will then get no
         // messages from the new leader either.
-        self.quorum.borrow().voters.len() == 1 || self.local.contact().is_recent(session)
+        self.local.contact().is_recent(&self.quorum.borrow(), session)
     }
 
     /// Returns this node's current copy of the committed image.

@@ -68,6 +68,11 @@ impl ReplicaInfo {
         self.last_heard.map(|at| at.elapsed())
     }
 
+    /// Returns whether it has recently responded to the leader.
+    pub(crate) fn is_responsive(&self) -> bool {
+        self.heard_ago().is_some_and(|ago| ago <= QUORUM_SILENCE_MAX)
+    }
+
     /// Returns the time since it was last caught up with the leader, if known.
     pub fn caught_up_ago(&self) -> Option<Duration> {
         self.last_caught_up.map(|at| at.elapsed())
@@ -78,6 +83,11 @@ impl QuorumInfo {
     /// Returns the voter that is the leader.
     pub(crate) fn leading(&self) -> Option<&ReplicaInfo> {
         self.voters.iter().find(|voter| Some(voter.id) == self.leader)
+    }
+
+    /// Returns whether this node is a voter.
+    pub(crate) fn is_voter(&self, node: NodeId) -> bool {
+        self.voters.iter().any(|voter| voter.id == node)
     }
 
     /// Returns the state to report to others. Omits a leader without a majority: it cannot decide anything, and may have been replaced.
@@ -95,10 +105,7 @@ impl QuorumInfo {
 
     /// Returns the number of voters that have recently responded to this node, including itself. Meaningful only on the leader.
     pub fn responsive_voters(&self) -> usize {
-        let answers = |voter: &&ReplicaInfo| {
-            Some(voter.id) == self.leader
-                || voter.heard_ago().is_some_and(|ago| ago <= QUORUM_SILENCE_MAX)
-        };
+        let answers = |voter: &&ReplicaInfo| Some(voter.id) == self.leader || voter.is_responsive();
         self.voters.iter().filter(answers).count()
     }
 

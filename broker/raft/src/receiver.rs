@@ -135,9 +135,9 @@ pub(crate) fn new(
 }
 
 impl LocalMember for Receiver {
-    fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
+    fn receive(&self, bytes: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         async move {
-            let answer = match Message::decode(&message) {
+            let answer = match Message::decode(&bytes) {
                 Ok((Some(to), _)) if to != self.me => Err(format!(
                     "this controller has directory.id {}, but the message is for {to}",
                     self.me
@@ -145,7 +145,7 @@ impl LocalMember for Receiver {
                 Ok((None, message)) if !message.needs_no_receiver_id() => {
                     Err("the message has no receiver".into())
                 }
-                Ok((_, message)) => self.answer(message).await,
+                Ok((_, message)) => self.answer(Message::sender(&bytes), message).await,
                 Err(error) => Err(error.to_string()),
             };
             answer.unwrap_or_else(|why| Response::Refused(why.into())).encode()
@@ -223,13 +223,14 @@ impl LocalMember for Receiver {
 }
 
 impl Receiver {
-    async fn answer(&self, message: Message) -> Result<Response, String> {
+    async fn answer(&self, sender: Option<NodeId>, message: Message) -> Result<Response, String> {
         if message.is_raft_protocol() && !*self.is_participating.borrow() {
             return Err(
                 "this controller is still starting and does not take part in the quorum yet".into(),
             );
         }
-        self.contact.note(&message);
+        let voter = sender.filter(|id| self.quorum.borrow().is_voter(*id));
+        self.contact.note(voter, &message);
         let raft = &self.raft;
         Ok(match message {
             Message::Vote(request) => {

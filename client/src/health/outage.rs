@@ -33,7 +33,7 @@ pub struct NodeFacts {
 /// A connection that fails although the nodes at both ends are running.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokenLink {
-    /// The broker that opens the connection.
+    /// The node that opens the connection.
     pub from: NodeId,
     /// The broker or controller that it cannot reach.
     pub to: NodeId,
@@ -138,8 +138,15 @@ impl NodeFacts {
                 };
                 if to != *from && self.silent().all(|broker| broker.id != to) {
                     let reason = &failure.reason;
-                    let description = format!("broker {from} cannot reach {role} {to} ({reason})");
-                    links.push(BrokenLink { from: *from, to, description });
+                    if failure.is_inbound {
+                        let description =
+                            format!("node {to} cannot reach broker {from} ({reason})");
+                        links.push(BrokenLink { from: to, to: *from, description });
+                    } else {
+                        let description =
+                            format!("broker {from} cannot reach {role} {to} ({reason})");
+                        links.push(BrokenLink { from: *from, to, description });
+                    }
                 }
             }
         }
@@ -231,7 +238,8 @@ fn of_links(links: &[BrokenLink]) -> Outage {
 
 impl BrokenLink {
     fn sentence(&self) -> String {
-        format!("{}.", self.description.replacen("broker", "Broker", 1))
+        let (first, rest) = self.description.split_at(1);
+        format!("{}{rest}.", first.to_uppercase())
     }
 }
 
@@ -350,7 +358,7 @@ mod tests {
     #[test]
     fn a_broken_link_is_named_with_its_direction_unless_its_target_is_down() {
         let failure =
-            |broker| PeerFailure { broker, is_login_refused: false, reason: "why".into() };
+            |broker| PeerFailure { broker, reason: "why".into(), ..PeerFailure::default() };
         let mut facts = facts(&[(2, true), (5, true)], false);
         facts.unavailable[0].responds = true;
         facts.controller = Some(NodeId(1));
@@ -363,6 +371,15 @@ mod tests {
             Broker 2 cannot reach the active controller, node 1 (why). Check";
         assert!(found[1].starts_with(links), "{found:?}");
         assert!(found[2].starts_with("Broker 2 (host2:9092) is running, but"), "{found:?}");
+
+        facts
+            .peer_failures
+            .insert(NodeId(2), vec![PeerFailure { is_inbound: true, ..failure(None) }]);
+        let found = read(&facts);
+        assert!(
+            found[1].contains("from node 1 to 2. Node 1 cannot reach broker 2 (why)."),
+            "{found:?}"
+        );
     }
 
     #[test]

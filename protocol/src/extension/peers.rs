@@ -14,6 +14,8 @@ messages! {
         broker: Option<i32>,
         /// True if that broker refuses the login of this one.
         is_login_refused: bool,
+        /// True if the connections of the other node fail, and those of this broker work.
+        is_inbound: bool,
         /// The symptom, such as `its fetches get no response`.
         reason: String,
     }

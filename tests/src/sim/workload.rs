@@ -8,7 +8,7 @@ use client::admin::{Admin, FeatureChange, UpgradeType};
 use client::consumer::{Consumer, ConsumerOptions, Record};
 use client::offsets::{Isolation, OffsetAt};
 use futures::future::OptionFuture;
-use protocol::ids::TopicPartition;
+use protocol::ids::{Offset, TopicPartition};
 use storage::disk::Disk;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
@@ -311,24 +311,39 @@ pub(super) async fn read(
     None
 }
 
+async fn end_offsets(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+    let wanted = partitions.iter().map(|of| (of.clone(), OffsetAt::End)).collect();
+    let mut ends = BTreeMap::new();
+    for (of, end) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
+        ends.insert(of, end?.offset.unwrap_or_default());
+    }
+    Ok(ends)
+}
+
 async fn read_to_ends(
     world: &World,
     admin: &Admin,
     all: Vec<TopicPartition>,
     isolation: Isolation,
 ) -> Result<Logs, Error> {
-    let wanted = all.iter().map(|of| (of.clone(), OffsetAt::End)).collect();
-    let mut ends = BTreeMap::new();
-    for (of, end) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
-        ends.insert(of, end?.offset.unwrap_or_default());
-    }
+    let mut ends = end_offsets(admin, &all).await?;
     let reset = Some(OffsetAt::Start);
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(world.cluster(INSPECTOR), options);
     consumer.assign(all.iter().cloned());
-    let mut logs: Logs = all.into_iter().map(|of| (of, Vec::new())).collect();
+    let mut logs: Logs = all.iter().map(|of| (of.clone(), Vec::new())).collect();
     while !ends.iter().all(|(of, end)| consumer.position(of).is_some_and(|at| at >= *end)) {
-        for record in consumer.poll(Duration::from_secs(1)).await? {
+        let records = consumer.poll(Duration::from_secs(1)).await?;
+        if records.is_empty() {
+            // The copy of a link is truncated if its source has lost records, and never regains its end.
+            for (of, end) in end_offsets(admin, &all).await? {
+                ends.entry(of).and_modify(|known| *known = end.min(*known));
+            }
+        }
+        for record in records {
             logs.entry(record.partition.clone()).or_default().push(record);
         }
     }

@@ -199,6 +199,7 @@ fn a_broker_behind_a_firewall_gives_up_its_lease() {
         let address = (Host(1).ip(), CONSOLE_PORT).into();
         let page = lab.clients.run(|| http::get(address, "/")).expect("a page").body;
         assert!(page.contains("This node (1) is cut off from the active controller"), "{page}");
+        assert!(page.contains("cannot reach broker 1 (no metadata arrives)"), "{page}");
     };
     let broken =
         broken_promises(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);

@@ -41,20 +41,25 @@ impl Sessions {
     }
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
-    /// Every broker that is not fenced gets a full session, because its last heartbeats went to the previous controller. If
-    /// the previous controller's node is also a broker, that broker's session is measured from its last message, but expires no sooner than
-    /// half a session timeout from now.
+    ///
+    /// The last heartbeats went to the previous controller, so the sessions of the brokers that are not fenced are measured from
+    /// its last message, or else from now. Each broker still gets three quarters of a session timeout to find this controller; the one
+    /// on the node of the previous controller, which has probably failed, gets half.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
-        let begins = !std::mem::replace(&mut self.begun, true);
-        if begins {
-            brokers.active().for_each(|broker| self.await_first(now, broker.id));
-            if let Some((id, heard)) = self.before
-                && let Some(expiry) = self.expiry.get_mut(&id)
+        if std::mem::replace(&mut self.begun, true) {
+            return false;
+        }
+        for broker in brokers.active() {
+            self.await_first(now, broker.id);
+            if let Some((previous, heard)) = self.before
+                && let Some(expiry) = self.expiry.get_mut(&broker.id)
             {
-                *expiry = heard.after(self.timeout).max(now.after(self.timeout / 2));
+                let grace =
+                    if broker.id == previous { self.timeout / 2 } else { self.timeout * 3 / 4 };
+                *expiry = heard.after(self.timeout).max(now.after(grace));
             }
         }
-        begins
+        true
     }
 
     /// Starts the session of a broker that has not sent a heartbeat yet.

@@ -85,7 +85,7 @@ async fn send_heartbeats(
                 if broker.controller.is_reachable(broker.config().node.broker_session_timeout) {
                     HeartbeatOutcome::Confirmed
                 } else {
-                    HeartbeatOutcome::Unanswered
+                    HeartbeatOutcome::Unreachable
                 }
             }
             Ok(_) => HeartbeatOutcome::Fenced,
@@ -139,7 +139,7 @@ impl Logged {
     fn silence(&mut self, is_unanswered: bool) {
         match (std::mem::replace(&mut self.silence, is_unanswered), is_unanswered) {
             (false, true) => warn!(
-                "no controller is responding: topics and leaders cannot change, and a leader takes records only while all its in-sync replicas fetch from it"
+                "no controller is responding, or none can connect to this node: topics and leaders cannot change, and a leader takes records only while all its in-sync replicas fetch from it"
             ),
             (true, false) => info!("reconnected to a controller"),
             _ => {}

@@ -58,17 +58,27 @@ impl Peers {
             let is_listed = failures.last().is_some_and(|last| last.broker == broker);
             if !is_listed && image.brokers().get(*id).is_some() {
                 let is_login_refused = *symptom == Symptom::RefusedLogin;
-                failures.push(PeerFailure { broker, is_login_refused, reason: reason.clone() });
+                failures.push(PeerFailure {
+                    broker,
+                    is_login_refused,
+                    is_inbound: false,
+                    reason: reason.clone(),
+                });
             }
         }
         // The election of a controller takes less than that.
         if self.lease.unanswered_for().is_some_and(|time| time >= self.session() / 2) {
-            let reason = match self.controller.stale_for() {
-                Some(_) => "no metadata arrives; check the connections in the opposite direction",
-                None => "its heartbeats get no answer",
-            };
+            // Either state shows that this node's own requests reach the controller.
+            let is_inbound = self.lease.is_unreachable() || self.controller.stale_for().is_some();
+            let reason =
+                if is_inbound { "no metadata arrives" } else { "its heartbeats get no answer" };
             let reason = reason.to_owned();
-            failures.push(PeerFailure { broker: None, is_login_refused: false, reason });
+            failures.push(PeerFailure {
+                broker: None,
+                is_login_refused: false,
+                is_inbound,
+                reason,
+            });
         }
         failures
     }

@@ -47,6 +47,8 @@ pub(crate) struct LeaseTracker {
 struct Contacts {
     /// The time of the first heartbeat that no controller has answered; `None` if the last one was.
     unanswered_since: Option<Instant>,
+    /// True if the last heartbeat had the outcome [`HeartbeatOutcome::Unreachable`].
+    is_unreachable: bool,
     /// The time at which each broker last fetched from this one, in nanoseconds.
     fetched_at: BTreeMap<NodeId, Arc<AtomicU64>>,
     /// The time at which all other brokers last refused connections.
@@ -67,8 +69,10 @@ pub(crate) enum HeartbeatOutcome {
     Confirmed,
     /// The controller has fenced this broker, or does not know its process.
     Fenced,
-    /// No controller has answered, or the controllers cannot connect to this node.
+    /// No controller has answered.
     Unanswered,
+    /// The controller has answered, but the controllers cannot connect to this node. It counts as no answer.
+    Unreachable,
     /// No heartbeat was sent, because the cluster has only one node.
     Needless,
 }
@@ -97,8 +101,11 @@ impl LeaseTracker {
     /// Records the outcome of the heartbeat that was sent at this time.
     pub(crate) fn record_heartbeat(&self, sent: Instant, outcome: HeartbeatOutcome) {
         self.change(|contacts| {
+            contacts.is_unreachable = outcome == HeartbeatOutcome::Unreachable;
             contacts.unanswered_since = match outcome {
-                HeartbeatOutcome::Unanswered => contacts.unanswered_since.or(Some(sent)),
+                HeartbeatOutcome::Unanswered | HeartbeatOutcome::Unreachable => {
+                    contacts.unanswered_since.or(Some(sent))
+                }
                 _ => None,
             };
         });
@@ -111,7 +118,9 @@ impl LeaseTracker {
             HeartbeatOutcome::Fenced if before == NEVER => NEVER,
             HeartbeatOutcome::Fenced => before.min(to_nanos(sent)),
             // The reply that has unfenced this broker may have been lost.
-            HeartbeatOutcome::Unanswered => before.min(to_nanos(sent.after(self.duration))),
+            HeartbeatOutcome::Unanswered | HeartbeatOutcome::Unreachable => {
+                before.min(to_nanos(sent.after(self.duration)))
+            }
         };
         self.expires_at.store(expires_at, Relaxed);
     }
@@ -175,6 +184,11 @@ impl LeaseTracker {
     pub(crate) fn unanswered_for(&self) -> Option<Duration> {
         let since = self.contacts.load().unanswered_since?;
         Some(self.clock.instant().since(since))
+    }
+
+    /// Returns whether the controllers could not connect to this node when they answered its last heartbeat.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        self.contacts.load().is_unreachable
     }
 
     /// Returns whether no other node has been heard from for a session timeout, although some may be

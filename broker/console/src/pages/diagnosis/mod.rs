@@ -8,7 +8,6 @@ mod effects;
 mod tests;
 
 use client::health::{Condition, NodeFacts, Outage, UnavailableBroker, Voter, broker_name};
-use protocol::extension::PeerFailure;
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
@@ -78,7 +77,8 @@ fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
     for member in snapshot.members.iter().filter(|member| member.id != here) {
         let Some(report) = &member.report else { continue };
         is_alone = false;
-        let lacks_controller = report.peer_failures.iter().any(|(broker, _)| broker.is_none());
+        let lacks_controller =
+            report.peer_failures.iter().any(|failure| failure.0.broker.is_none());
         if report.is_active_controller {
             controller = Some(format!("the active controller, node {}", member.id));
         } else if snapshot.is_cut_off && !lacks_controller && controller.is_none() {
@@ -265,10 +265,8 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
         ..NodeFacts::default()
     };
     for member in &snapshot.members {
-        for (broker, reason) in member.report.iter().flat_map(|report| &report.peer_failures) {
-            let failure =
-                PeerFailure { broker: *broker, is_login_refused: false, reason: reason.clone() };
-            facts.peer_failures.entry(member.id).or_default().push(failure);
+        for failure in member.report.iter().flat_map(|report| &report.peer_failures) {
+            facts.peer_failures.entry(member.id).or_default().push(failure.0.clone());
         }
         if matches!(member.status, Status::Down | Status::Silent | Status::Fenced) {
             let since = member.fenced_since.filter(|_| member.status == Status::Down);

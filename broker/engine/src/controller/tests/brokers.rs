@@ -104,6 +104,18 @@ fn the_session_of_the_previous_controller_counts_from_its_last_message() {
 }
 
 #[test]
+fn the_other_brokers_get_three_quarters_of_a_session_to_find_a_new_controller() {
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    let image = harness.controller.image().clone();
+    let controller = Controller::new(image, Arc::default(), Arc::new(AnyConfig));
+    harness.controller = controller.after(NodeId(7), harness.now.instant);
+    harness.later(Duration::from_secs(60));
+    harness.tick();
+    let expiry = harness.controller.wake_at().expect("two sessions");
+    assert_eq!(expiry.since(harness.now.instant), Duration::from_millis(6_750));
+}
+
+#[test]
 fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
     let mut harness = Harness::new(Options::default());
     let epoch = harness.call(registration(1, true)).expect("registered");
