@@ -5,24 +5,29 @@
 //! 2. With `min.acks=all`, no acknowledged line is lost.
 //! 3. With `acks=1`, only the lines of the first session timeout may be lost.
 //! 4. A transactional producer gets no fatal error.
+//! 5. A replaced coordinator does not answer from its old state.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use client::admin::NewTopic;
+use client::connection::Connection;
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
 use client::producer::{Acks, Producer, ProducerOptions, Record};
 use client::{Cluster, Error};
 use futures::future::try_join_all;
 use protocol::control::Outcome;
+use protocol::fields::text;
 use protocol::ids::{NodeId, TopicPartition};
+use protocol::messages::OffsetFetchRequest;
+use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::shipper::{LINE_BYTES, Shipper};
-use super::stage::{PATIENCE, SESSION, Stage};
+use super::stage::{GROUPS, PATIENCE, SESSION, Stage};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
@@ -104,6 +109,10 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     sleep(PAUSE_MAX + Duration::from_millis(stage.rng.random_range(0..10_000))).await;
     let world = &stage.world;
     try_join_all(brokers.iter().map(|id| write_through(world, *id, &probed))).await?;
+    for group in GROUPS {
+        let coordinators = coordinators_of(world, &brokers, group).await?;
+        ensure!(coordinators.len() <= 1, "brokers {coordinators:?} all answer for group {group}");
+    }
     // A minority of two may have two of the three replicas of a group's offsets.
     if cut.extent != Extent::TwoBrokers {
         stage.commit(&plain, PAUSE_MAX).await?;
@@ -165,6 +174,22 @@ async fn write_through(world: &World, broker: NodeId, partition: &TopicPartition
     let written = timeout(PAUSE_MAX, producer.write(record)).await;
     written.with_context(|| format!("a client of broker {broker} finds no working leader"))??;
     Ok(())
+}
+
+/// Returns the brokers that report the committed offsets of this group.
+async fn coordinators_of(world: &World, brokers: &[NodeId], group: &str) -> Result<Vec<NodeId>> {
+    let wanted = OffsetFetchRequestGroup::default().with_group_id(text(group).into());
+    let request = OffsetFetchRequest::default().with_groups(vec![wanted]);
+    let options = world.options(brokers.to_vec(), 1, PATIENCE);
+    let mut coordinators = Vec::new();
+    for (broker, address) in brokers.iter().zip(&options.bootstrap) {
+        let connector = &*options.platform.connector;
+        let connection = Connection::connect(connector, address, &options.connection).await?;
+        if connection.call(&request).await?.groups[0].error_code == 0 {
+            coordinators.push(*broker);
+        }
+    }
+    Ok(coordinators)
 }
 
 /// Reads a partition that a shipper writes to. Returns only if it gets nothing for too long.

@@ -37,7 +37,7 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 /// The time limit for a request to a cluster that serves.
 pub(super) const PROMPTLY: Duration = Duration::from_secs(4);
 /// One group for each coordinator.
-const GROUPS: [&str; 3] = ["a", "b", "c"];
+pub(super) const GROUPS: [&str; 3] = ["a", "b", "c"];
 
 /// The values in a log, by offset.
 pub(super) type Values = BTreeMap<Offset, Option<Bytes>>;
