@@ -53,7 +53,9 @@ pub struct ControllerConnections {
 #[derive(Debug)]
 struct OpenConnection {
     connection: Connection,
-    /// The time at which a sender first gave up waiting for a response. Reset whenever a response arrives.
+    /// The time of its last response, or of its opening.
+    answered_at: Instant,
+    /// The time since which a message has waited in vain. Reset whenever a response arrives.
     silent_since: Option<Instant>,
 }
 
@@ -75,7 +77,8 @@ impl ControllerConnections {
             Some(connection) => connection,
             None => self.connect(&key).await?,
         };
-        let mut awaited = Awaited { connections: self, key: &key, is_answered: false };
+        let mut awaited =
+            Awaited { connections: self, key: &key, sent_at: Instant::now(), is_answered: false };
         match connection.exchange(RAFT_API, VERSION, message).await {
             Ok(answer) => {
                 awaited.is_answered = true;
@@ -104,7 +107,11 @@ impl ControllerConnections {
                 .map_err(|error| refused(error.to_string()))?,
         };
         // A concurrent call may have connected first. Its connection is replaced here, and closes when that call completes.
-        let opened = OpenConnection { connection: connection.clone(), silent_since: None };
+        let opened = OpenConnection {
+            connection: connection.clone(),
+            answered_at: Instant::now(),
+            silent_since: None,
+        };
         self.open.lock().insert(key.clone(), opened);
         Ok(connection)
     }
@@ -114,6 +121,7 @@ impl ControllerConnections {
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),
+    sent_at: Instant,
     is_answered: bool,
 }
 
@@ -122,8 +130,12 @@ impl Drop for Awaited<'_> {
         let mut open = self.connections.open.lock();
         let Some(entry) = open.get_mut(self.key) else { return };
         if self.is_answered {
+            entry.answered_at = Instant::now();
             entry.silent_since = None;
-        } else if entry.silent_since.get_or_insert_with(Instant::now).elapsed() >= SILENCE_MAX {
+            return;
+        }
+        let silent_since = entry.silent_since.get_or_insert(self.sent_at.max(entry.answered_at));
+        if silent_since.elapsed() >= SILENCE_MAX {
             open.remove(self.key);
         }
     }

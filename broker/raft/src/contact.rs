@@ -128,6 +128,7 @@ impl Contact {
         while quorums.wait_for(votes).await.is_ok() {
             let quorum = quorums.borrow().clone();
             let brokers = images.borrow().brokers().active().filter(|one| one.id != node).count();
+            let mut pause = session / CHECKS;
             if quorum.leader != Some(node) || !quorum.is_followed() {
                 self.reset();
             } else if self.is_lost(&quorum, brokers, session) {
@@ -135,7 +136,9 @@ impl Contact {
                 if let Some(successor) = self.successor(&quorum) {
                     transfer_leadership(&raft, successor.directory_id).await;
                 }
-                self.reset();
+                // It may never hear of its successor, so it must not confirm heartbeats again as a new leader would.
+                self.0.lock().heartbeat = None;
+                pause = session / 3;
             }
             let call_and_pause = async {
                 if let Some(leader) = quorum.leading().filter(|leader| leader.id != node) {
@@ -143,7 +146,7 @@ impl Contact {
                     let call = transport.call(&leader.endpoints, Lane::Urgent, message);
                     drop(timeout(session / 6, call).await);
                 }
-                sleep(session / CHECKS).await;
+                sleep(pause).await;
             };
             // A new leader expects a call soon, and the one to its predecessor may hang.
             tokio::select! {

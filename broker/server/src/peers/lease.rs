@@ -230,8 +230,15 @@ impl LeaseTracker {
     }
 
     fn redirects_readers(&self) -> bool {
-        let Some(expired_for) = self.expired_for() else { return false };
-        (expired_for.as_millis() / self.session.as_millis().max(1)).is_multiple_of(2)
+        let Some(mut elapsed) = self.expired_for() else { return false };
+        // A follower leaves when it has a new leader. Readers must then be sent away for a whole period.
+        let now = self.clock.instant();
+        for (_, fetched_at) in self.contacts.load().fetches() {
+            if self.is_long_ago(fetched_at) {
+                elapsed = elapsed.min(now.since(fetched_at.after(self.silence_max)));
+            }
+        }
+        (elapsed.as_millis() / self.session.as_millis().max(1)).is_multiple_of(2)
     }
 
     fn is_long_ago(&self, time: Instant) -> bool {
@@ -347,6 +354,20 @@ mod tests {
             assert_eq!(tracker.redirect().is_some(), is_redirected);
             wait(9).await;
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn readers_are_redirected_for_a_whole_period_after_a_follower_has_left() {
+        let tracker = confirmed();
+        wait(14).await;
+        tracker.record_fetch(NodeId(7));
+        wait(10).await;
+        assert!(
+            tracker.redirect().is_some(),
+            "the lease has expired 17 s ago, and the follower has left 7 s ago"
+        );
+        wait(3).await;
+        assert!(tracker.redirect().is_none());
     }
 
     #[tokio::test(start_paused = true)]
