@@ -617,10 +617,10 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSweepFailing"}', value: 1}]}
 
-  - name: a run is missing
+  - name: a run is repaired, and later one is lost
     interval: 1m
     input_series:
-      - {series: 'sapwood_remote_missing_runs_total{job="sapwood", instance="a"}', values: 0x29 1x29}
+      - {series: 'sapwood_remote_damaged_partitions{job="sapwood", instance="a"}', values: 0x3 1x1 0x23 1x29}
     promql_expr_test:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRemoteRecordsMissing"}', value: 1}]}

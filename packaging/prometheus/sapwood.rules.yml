@@ -526,9 +526,10 @@ groups:
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodsweepfailing{{ end }}'
 
       - alert: SapwoodRemoteRecordsMissing
-        expr: sum by (job, namespace, cluster) (increase(sapwood_remote_missing_runs_total[15m])) > 0
+        expr: max by (job, namespace, cluster) (sapwood_remote_damaged_partitions) > 0
+        for: 5m
         labels: {severity: critical}
         annotations:
           summary: Records are missing from the object store
-          description: Consumers cannot read past them. A lifecycle rule or a person may have deleted them.
+          description: No leader has uploaded them again. A lifecycle rule or a person may have deleted them. Run `sapwood doctor`.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodremoterecordsmissing{{ end }}'

@@ -128,11 +128,17 @@ pub(crate) struct Store(#[serde(with = "StoreFields")] StoreState);
 #[serde(remote = "StoreState")]
 struct StoreFields {
     #[serde(default)]
+    is_absent: bool,
+    #[serde(default)]
     is_read_only: bool,
     #[serde(default)]
     is_confirmed: bool,
     #[serde(default)]
     foreign_backups: i64,
+    #[serde(default)]
+    unrelated_backups: i64,
+    #[serde(default)]
+    damaged_partitions: i64,
     #[serde(default)]
     backup_age_ms: Option<i64>,
     #[serde(default)]

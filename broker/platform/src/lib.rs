@@ -20,7 +20,7 @@ pub use self::cached::Cached;
 pub use self::clock::Clock;
 pub use self::random::Random;
 pub use self::shared_mutex::{SharedMutex, shared_locks_taken};
-pub use self::store::{Object, Store, StoreError, StoreErrorKind};
+pub use self::store::{Cursor, Object, Page, Pages, Retries, Store, StoreError, StoreErrorKind};
 pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics, task_restarts};
 pub use self::workers::Workers;
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 use client::boxed;
 use client::platform::is_loopback;
 use engine::metadata::Endpoint;
-use futures::future::{join, join_all};
+use futures::future::{BoxFuture, join, join_all};
 use storage::dir::DirectoryId;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
@@ -53,8 +53,14 @@ const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
 impl RaftHost {
     /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
     /// the controllers in its configuration belong to the same cluster.
+    ///
+    /// `objection` is awaited just before this node creates an empty cluster, and may return a reason against that.
     #[boxed]
-    pub async fn join_quorum(&self, options: &JoinOptions) -> Result<(), StartError> {
+    pub async fn join_quorum(
+        &self,
+        options: &JoinOptions,
+        objection: BoxFuture<'static, Option<String>>,
+    ) -> Result<(), StartError> {
         let mut is_participating = self.is_participating.clone();
         let mut me = self.unless_stopped(self.local.introduction().await).await?;
         // Run both at once, so that an unresponsive machine delays the start only once.
@@ -68,9 +74,15 @@ impl RaftHost {
             return self.check_cluster(&me, options, answers).await;
         }
         let mut last_logged = String::new();
+        let mut objection = Some(objection).filter(|_| self.local.adopted().is_none());
         loop {
             match judge(&me, self.local.adopted(), options, &answers) {
                 Verdict::Create(founders) => {
+                    if let Some(objection) = objection.take()
+                        && let Some(why) = objection.await
+                    {
+                        return Err(StartError::NotCreated(why));
+                    }
                     self.local.initialize(founders).await.map_err(StartError::Failed)?;
                 }
                 Verdict::Join(members) => {

@@ -43,7 +43,7 @@ async fn start(quorum: &mut Quorum, id: i32) -> Option<JoinHandle<Result<(), Sta
     let controllers = MEMBERS.map(named).into();
     let options = JoinOptions { controllers, may_bootstrap: true, role: QuorumRole::Voter };
     Some(spawn_local(async move {
-        host.join_quorum(&options).await?;
+        host.join_quorum(&options, Box::pin(async { None })).await?;
         host.join_cluster(Some("kafkas".into()), Vec::new(), &Random::seeded(1)).await
     }))
 }

@@ -163,7 +163,7 @@ impl Quorum {
             let (host, options) = (Arc::clone(&host), Arc::clone(&options));
             tokio::spawn(async move { host.fetch_relayed_messages(&options).await });
         }
-        host.join_quorum(&options).await.expect("it joins the cluster");
+        host.join_quorum(&options, Box::pin(async { None })).await.expect("it joins the cluster");
         tokio::spawn(async move { host.maintain_membership(&options).await });
     }
 
@@ -452,6 +452,9 @@ async fn the_only_controller_creates_its_cluster_in_one_round() {
     let me = ConfiguredController { id: Some(NodeId(1)), endpoints: endpoints(1).into() };
     let options =
         JoinOptions { controllers: vec![me], may_bootstrap: true, role: QuorumRole::Voter };
-    quorum.hosts()[0].join_quorum(&options).await.expect("it creates the cluster");
+    quorum.hosts()[0]
+        .join_quorum(&options, Box::pin(async { None }))
+        .await
+        .expect("it creates the cluster");
     assert!(began.elapsed() < super::configured::ASK_AGAIN, "{:?}", began.elapsed());
 }

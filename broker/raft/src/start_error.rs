@@ -12,6 +12,9 @@ use super::snapshot::SnapshotError;
 /// The reason why the metadata log cannot be started.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
+    /// This node would create a new cluster, but must not, for this reason.
+    #[error("{0}")]
+    NotCreated(String),
     /// This node is not among the voters.
     #[error("node {0} is not among the configured voters")]
     NotAVoter(NodeId),

@@ -19,7 +19,7 @@ pub use listener::{Advertised, Listener};
 pub use load::Load;
 pub use load::REPLICAS_PER_BROKER;
 pub use replication::{Replication, Topic};
-pub use store::Store;
+pub use store::{Store, UNCONFIRMED_ADVICE, foreign_advice};
 
 /// The facts that a caller knows. An empty field causes no warning.
 #[derive(Clone, Debug, Default)]

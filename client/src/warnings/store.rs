@@ -10,6 +10,21 @@ use crate::wording::{counted, size};
 /// The time by which a backup may be late.
 const BACKUP_DELAY_MAX_MS: i64 = 15 * 60_000;
 
+/// The remedy for a broker that finds no backup of its cluster.
+pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, and that a folder is mounted and shared. For a new bucket, \
+                                      copy all objects of the old one; only if those are lost for good, run `sapwood cluster backups init`";
+
+/// Returns the remedy for foreign backups. They are `unrelated` if this cluster was not restored from all of them.
+pub fn foreign_advice(unrelated: bool) -> &'static str {
+    if unrelated {
+        "they may be the only copy of that cluster's records. To get it back, run `sapwood server restore` on empty directories; if it \
+         still runs, give each cluster its own remote.store.url. `sapwood cluster backups discard --dry-run` shows what only they have"
+    } else {
+        "they are empty, or this cluster was restored from them. Run `sapwood cluster backups claim` once the other cluster is gone for \
+         good, or no longer uses this store"
+    }
+}
+
 /// The object store, as one broker sees it.
 #[derive(Clone, Debug)]
 pub struct Store {
@@ -31,10 +46,18 @@ impl Store {
                 "this broker has no store although others do, so it uploads nothing and cannot serve old records".to_owned(),
                 "give all nodes the same remote.store.url",
             ),
-            Some(state) if state.is_read_only => return None,
+            Some(state) if state.is_absent => {
+                let detail = "this broker has no remote.store.url, so the records that are only in the store cannot be read";
+                let advice = "set remote.store.url again. To stop using a store, get its records with `sapwood server restore --download`";
+                return Some(Warning::new(self.subject(), detail, advice).critical_if(true));
+            }
+            Some(state) if state.is_read_only => (
+                "this is a rehearsal: the broker refuses all records, and takes no backups".to_owned(),
+                "delete its data afterwards. For a real restore, empty its directories, and restore it without remote.store.read.only",
+            ),
             Some(state) if !state.is_confirmed => (
                 "the broker has found no backup of this cluster there that it may read, so it uploads nothing".to_owned(),
-                "check remote.store.url, the credentials, and that a folder is mounted and shared; if the bucket has been emptied for good, run `sapwood cluster backups claim`",
+                UNCONFIRMED_ADVICE,
             ),
             Some(state) if state.partitions_behind > 0 => (
                 format!(
@@ -50,23 +73,35 @@ impl Store {
     }
 }
 
-/// Checks the stores of all brokers. A cluster without a store has no warnings. Nor has a rehearsal, which only reads.
+/// Checks the stores of all brokers. A cluster without a store has no warnings.
 pub(super) fn of_cluster(stores: &[Store]) -> Vec<Warning> {
-    let written = || stores.iter().filter_map(|it| it.state.as_ref()).filter(|it| !it.is_read_only);
-    let Some(foreign) = written().map(|state| state.foreign_backups).max() else {
-        return Vec::new();
-    };
-    let mut warnings = Vec::from_iter(stores.iter().filter_map(Store::warning));
+    let states = Vec::from_iter(stores.iter().filter_map(|store| store.state.as_ref()));
+    let has_store = states.iter().any(|state| !state.is_absent);
+    let concerned = stores.iter().filter(|store| has_store || store.state.is_some());
+    let mut warnings = Vec::from_iter(concerned.filter_map(Store::warning));
+    if let Some(damaged) =
+        states.iter().map(|state| state.damaged_partitions).max().filter(|count| *count > 0)
+    {
+        let partitions = counted(damaged as usize, "partition");
+        let detail = format!(
+            "objects of {partitions} are missing or damaged in the store, so the backups lack their records"
+        );
+        let advice = "leaders upload the records that they still have, and `sapwood doctor` names the others. Check that no lifecycle rule \
+                      or person deletes objects";
+        warnings.push(Warning::new("damaged objects", detail, advice).critical_if(true));
+    }
+    // A rehearsal runs beside the cluster whose backups it reads.
+    let written = || states.iter().copied().filter(|state| !state.is_read_only);
     warnings.extend(written().find_map(of_late_backup));
-    if foreign > 0 {
-        warnings.push(Warning::new(
-            "foreign backups",
-            format!(
-                "the object store has {} of another cluster, so no records are deleted there",
-                counted(foreign as usize, "backup")
-            ),
-            "give each cluster its own remote.store.url, and run `sapwood cluster backups claim` once the other one is gone for good",
-        ));
+    if let Some(foreign) =
+        written().map(|state| state.foreign_backups).max().filter(|count| *count > 0)
+    {
+        let backups = counted(foreign as usize, "backup");
+        let detail = format!(
+            "the object store has {backups} of another cluster, so no records are deleted there"
+        );
+        let advice = foreign_advice(written().any(|state| state.unrelated_backups > 0));
+        warnings.push(Warning::new("foreign backups", detail, advice));
     }
     warnings
 }
@@ -97,7 +132,11 @@ mod tests {
         let shared = || Some(StoreState { foreign_backups: 2, ..well() });
         let rehearsal = StoreState { is_read_only: true, foreign_backups: 2, ..Default::default() };
         assert!(subjects([None, None]).is_empty());
-        assert!(subjects([Some(well()), Some(rehearsal)]).is_empty());
+        assert_eq!(subjects([Some(well()), Some(rehearsal)]), ["object store of broker 2"]);
+        let absent = StoreState { is_absent: true, ..StoreState::default() };
+        assert_eq!(subjects([None, Some(absent)]), ["object store of broker 2"]);
+        let damaged = || Some(StoreState { damaged_partitions: 1, ..well() });
+        assert_eq!(subjects([damaged(), damaged()]), ["damaged objects"]);
         assert_eq!(subjects([shared(), shared()]), ["foreign backups"]);
         let late = StoreState { backup_age_ms: Some(BACKUP_DELAY_MAX_MS + 1), ..well() };
         assert_eq!(subjects([Some(late), Some(well())]), ["backups"]);

@@ -22,10 +22,14 @@ messages! {
         bytes: i64,
         /// True if this cluster has written or claimed it. Otherwise it is foreign.
         is_own: bool,
-        /// True if it has each transaction completely or not at all, and no partition is behind.
+        /// True if it is foreign, and may have records that this cluster has never had: it was not restored from it or a later one.
+        is_unrelated: bool,
+        /// True if it has each transaction completely or not at all, no partition is behind, and it is not damaged.
         is_consistent: bool,
         /// True if it only announces that its cluster uses the store.
         is_empty: bool,
+        /// True if it, or an object that it needs, is known to be missing or damaged.
+        is_damaged: bool,
     }
 
     /// Asks a broker for one step of a backup. The response of the first and of the last step has bytes in the broker's own format.
@@ -41,12 +45,31 @@ messages! {
         round: i64,
     }
 
-    /// Declares that no other cluster needs the store.
+    /// Lets the foreign backups expire like this cluster's own, because their clusters are gone.
     #[derive(Debug, Default)]
     ClaimBackups {
         /// The keys of the foreign backups. The request fails if there is another one.
         keys: Vec<String>,
-        /// Allows a backup into a store that has none, although the cluster has uploaded records.
-        begins_again: bool,
+        /// Allows backups that this cluster was not restored from, whose records it may never have had.
+        accepts_loss: bool,
     }
+
+    /// Asks a broker what the store loses once the foreign backups expire.
+    #[derive(Debug, Default)]
+    DescribeForeignBackups {}
+
+    /// The records that only foreign backups have.
+    #[derive(Debug, Default)]
+    ForeignRecords {
+        /// Their topics, sorted.
+        topics: Vec<String>,
+        /// The size of the objects that only those backups need.
+        bytes: i64,
+        /// True if the store has too many objects to list, so that there may be more bytes.
+        is_lower_bound: bool,
+    }
+
+    /// Declares a store without backups to be this cluster's, although the cluster has uploaded records elsewhere.
+    #[derive(Debug, Default)]
+    InitializeStore {}
 }

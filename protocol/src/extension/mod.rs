@@ -21,7 +21,10 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 pub use self::backlog::{Backlog, DescribeBacklogs, Pace};
-pub use self::backup::{ClaimBackups, ListBackups, ListedBackup, TakeBackup};
+pub use self::backup::{
+    ClaimBackups, DescribeForeignBackups, ForeignRecords, InitializeStore, ListBackups,
+    ListedBackup, TakeBackup,
+};
 pub use self::budget::{
     DescribeSegments, FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget,
 };
@@ -82,6 +85,8 @@ macro_rules! with_extensions {
             AppendSchemaLog = 10_128 => bool;
             HintBacklogs = 10_129 => ();
             ListPeerFailures = 10_130 => Vec<PeerFailure>;
+            DescribeForeignBackups = 10_131 => ForeignRecords;
+            InitializeStore = 10_132 => ();
         }
     };
 }

@@ -19,6 +19,8 @@ messages! {
         partition: i32,
         /// True if new records go to the store.
         is_backed_up: bool,
+        /// The log start offset.
+        start: i64,
         /// The first offset on the leader's disk.
         local_start: i64,
         /// The end of the records in the store; `None` if it has none.
@@ -29,21 +31,31 @@ messages! {
         remote_bytes: Option<i64>,
         /// The size of the records that wait for their upload.
         lag_bytes: i64,
+        /// The first offset that neither the leader nor an intact run has, if there is one.
+        lost_start: Option<i64>,
+        /// The end of the lost offsets that follow it without a break.
+        lost_end: Option<i64>,
     }
 
-    /// Asks a broker for the state of its store. The response is `None` if it has no store.
+    /// Asks a broker for the state of its store. The response is `None` if it has no store, and needs none.
     #[derive(Debug, Default)]
     DescribeStore {}
 
     /// The state of a broker's store. The sizes are sums over its [`PartitionUploads`].
     #[derive(Debug, Default)]
     StoreState {
+        /// True if the broker has no store, although it leads partitions whose old records are in one.
+        is_absent: bool,
         /// True if the broker writes and deletes nothing there.
         is_read_only: bool,
         /// True if the broker has found a backup of its cluster there.
         is_confirmed: bool,
         /// The number of backups that other clusters have written.
         foreign_backups: i64,
+        /// The number of those that this cluster was not restored from, and that may have records which it lacks.
+        unrelated_backups: i64,
+        /// The number of partitions in the cluster whose records in the store are known to be incomplete.
+        damaged_partitions: i64,
         /// The age of the newest consistent backup, if this broker takes the backups.
         backup_age_ms: Option<i64>,
         /// The time between two backups.

@@ -46,7 +46,7 @@ pub struct LockedDir {
 /// The content of a [`LockedDir`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// It is at most formatted.
+    /// It is at most formatted, or its node has never joined a cluster.
     Empty,
     /// It has the remains of an interrupted restore.
     Unfinished,
@@ -98,6 +98,14 @@ impl Content {
                 || (!is_dir && name.starts_with("sapwood-"))
         };
         let has_log = metadata.iter().any(|name| is_our_journal(name));
+        // A node that has refused to create a cluster has opened its metadata log, but has no cluster id and no partitions.
+        let identity = Identity::read(disk, path)?.and_then(Result::ok);
+        let has_never_joined = identity.is_some_and(|it| it.cluster_id.is_none())
+            && entries.iter().all(|entry| is_formatting(entry) || entry.name == METADATA_DIR)
+            && metadata.iter().all(|name| is_our_journal(name));
+        if has_log && has_never_joined {
+            return Ok(Self::Empty);
+        }
         Ok(if has_log || last_process::names_a_process(disk, path)? {
             Self::Used
         } else if entries.iter().any(|entry| entry.name == MARKER_FILE_NAME) {

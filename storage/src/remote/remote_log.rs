@@ -32,7 +32,7 @@ pub struct Generation {
 }
 
 /// Consecutive runs that one leader has uploaded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Span {
     /// The id, which is part of the name of each run.
     pub id: SpanId,

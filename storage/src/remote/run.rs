@@ -67,6 +67,11 @@ impl RunName {
         format!("{RUNS_PREFIX}{}/{index}/", topic.0.simple())
     }
 
+    /// Returns a string that sorts just before the keys of a partition's runs that begin at this offset or later.
+    pub fn key_before(partition: (TopicId, PartitionIndex), first: Offset) -> String {
+        format!("{}{:020}", Self::prefix(partition), first.get())
+    }
+
     /// Returns the key of the object.
     pub fn key(&self) -> String {
         let Run { span: SpanId { epoch, number }, first, end, last_epoch, youngest, bytes } =

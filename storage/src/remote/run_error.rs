@@ -7,6 +7,12 @@ use protocol::ids::Offset;
 /// The reason why a part of a run or a tail cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunError {
+    /// The object ends too early.
+    #[error("the object is shorter than its name says")]
+    Truncated,
+    /// The content has changed.
+    #[error("the object's checksum is wrong")]
+    Checksum,
     /// The index is damaged.
     #[error("the run's index is damaged: {0}")]
     Index(&'static str),

@@ -15,7 +15,7 @@ const VERSION: u8 = 0;
 /// The transformation of batches that are stored as they are.
 const PLAIN: u8 = 0;
 /// The length of all fields before the blocks.
-const FIXED_LEN: u64 = 62;
+const FIXED_LEN: u64 = 66;
 /// The minimum size of each block but the last.
 const BLOCK_BYTES: u64 = 64 << 10;
 const TRUNCATED: RunError = RunError::Index("it is truncated");
@@ -24,6 +24,8 @@ const TRUNCATED: RunError = RunError::Index("it is truncated");
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunIndex {
     name: RunName,
+    /// The CRC-32 of all batches. Their own checksums omit their offsets and leader epochs.
+    batches_crc: u32,
     /// They ascend, and together have all batches.
     blocks: Vec<Block>,
     /// They are sorted by their markers.
@@ -45,7 +47,33 @@ impl RunIndex {
         batches: &[RecordBatch],
         aborted: Vec<AbortedTransaction>,
     ) -> Self {
-        Self { name: *name, blocks: blocks_of(batches), aborted: with_batches(aborted, batches) }
+        let mut hasher = crc32fast::Hasher::new();
+        for batch in batches {
+            hasher.update(batch.bytes());
+        }
+        let batches_crc = hasher.finalize();
+        Self {
+            name: *name,
+            batches_crc,
+            blocks: blocks_of(batches),
+            aborted: with_batches(aborted, batches),
+        }
+    }
+
+    /// Checks that these bytes are the whole, intact object with this name.
+    pub fn verify(name: &RunName, object: &[u8]) -> Result<(), RunError> {
+        let (batches, index) =
+            object.split_at_checked(name.run.bytes as usize).ok_or(RunError::Truncated)?;
+        if Self::decode(name, index)?.batches_crc != crc32fast::hash(batches) {
+            return Err(RunError::Checksum);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the object of a run can have this length.
+    pub fn allows_length(name: &RunName, length: u64) -> bool {
+        let index_bytes = length.saturating_sub(name.run.bytes);
+        (FIXED_LEN..=Self::bytes_max(name)).contains(&index_bytes)
     }
 
     /// Returns an upper bound for the length of a run's encoded index.
@@ -59,6 +87,7 @@ impl RunIndex {
     pub fn encode(&self) -> Bytes {
         let mut body = vec![VERSION, PLAIN];
         body.extend(identity(&self.name));
+        body.extend(self.batches_crc.to_be_bytes());
         body.extend((self.blocks.len() as u32).to_be_bytes());
         body.extend(self.blocks.iter().copied().flat_map(Block::to_fields).flatten());
         body.extend(AbortedTransaction::to_bytes(&self.aborted));
@@ -70,6 +99,8 @@ impl RunIndex {
     pub fn decode(name: &RunName, bytes: &[u8]) -> Result<Self, RunError> {
         let rest = checked_body(bytes)?;
         let rest = rest.strip_prefix(identity(name).as_slice()).ok_or(RunError::OtherRun)?;
+        let (batches_crc, rest) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
+        let batches_crc = u32::from_be_bytes(*batches_crc);
         let (count, rest) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
         let length = (u32::from_be_bytes(*count) as usize).saturating_mul(Block::LEN);
         let (blocks, rest) = rest.split_at_checked(length).ok_or(TRUNCATED)?;
@@ -77,7 +108,7 @@ impl RunIndex {
         let blocks = Vec::from_iter(fields.as_chunks::<3>().0.iter().map(Block::from_fields));
         let aborted = TxnIndex::parse(name.run.first, rest)
             .map_err(|_| RunError::Index("an aborted transaction is invalid"))?;
-        let index = Self { name: *name, blocks, aborted: aborted.entries().to_vec() };
+        let index = Self { name: *name, batches_crc, blocks, aborted: aborted.entries().to_vec() };
         let ascends = |(at, block): (usize, &Block)| {
             let (offset, position) = index.start_of(at);
             offset < block.end && position < block.end_position

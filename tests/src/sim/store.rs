@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Bound::{Excluded, Unbounded};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use bytes::Bytes;
 use engine::metadata::backup::BACKUPS_PREFIX;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use platform::{Object, Store, StoreError, StoreErrorKind};
+use platform::{Cursor, Object, Page, Store, StoreError, StoreErrorKind};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use storage::disk::MemDisk;
@@ -23,6 +24,8 @@ use super::history::{Event, History};
 const LATENCY_MAX: Duration = Duration::from_millis(40);
 /// The same in a slow store.
 const SLOW_LATENCY_MAX: Duration = Duration::from_secs(3);
+/// The duration of a request to a [distant](StoreFault::Distant) store.
+const DISTANT_LATENCY: Duration = Duration::from_millis(100);
 /// The longest time between the failure of a request and its effect.
 const LATENESS_MAX: Duration = Duration::from_secs(10);
 /// The time that a broker waits for a store that is away.
@@ -52,6 +55,16 @@ struct State {
     /// The last fault, and its end.
     fault: Option<(StoreFault, Instant)>,
     requests: BTreeMap<&'static str, u32>,
+    paging: Paging,
+}
+
+/// The way in which the store lists runs and tails.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Paging {
+    /// The number of objects in a page.
+    pub(super) objects: usize,
+    /// False if it ignores [`Cursor::After`].
+    pub(super) seeks: bool,
 }
 
 /// An object that was sent to the store.
@@ -88,6 +101,8 @@ struct Closed {
 pub(super) enum StoreFault {
     /// Requests and responses take seconds.
     Slow,
+    /// Each request takes 100 ms, and one in a hundred gets a 503.
+    Distant,
     /// Every request is refused, as if a permission were missing.
     Refuses,
     /// Only GET requests are refused.
@@ -127,6 +142,7 @@ impl Bucket {
             rng: SmallRng::seed_from_u64(seed.rotate_left(32)),
             fault: None,
             requests: BTreeMap::new(),
+            paging: Paging { objects: 16, seeks: true },
         };
         Self { user: 1, history, state: Arc::new(Mutex::new(state)) }
     }
@@ -149,6 +165,10 @@ impl Bucket {
     pub(super) fn fail(&self, fault: StoreFault, lasts: Duration) {
         self.history.note(Event::Struck(format!("the store: {fault:?} for {lasts:.1?}")));
         self.state.lock().fault = Some((fault, Instant::now() + lasts));
+    }
+
+    pub(super) fn set_paging(&self, paging: Paging) {
+        self.state.lock().paging = paging;
     }
 
     /// Ends the current fault.
@@ -277,9 +297,18 @@ impl Access {
         }
         let fault = bucket.admit(kind);
         let latency = if fault == Some(StoreFault::Slow) { SLOW_LATENCY_MAX } else { LATENCY_MAX };
+        if fault == Some(StoreFault::Distant) {
+            sleep(DISTANT_LATENCY).await;
+            let fails = bucket.state.lock().rng.random_ratio(1, 100);
+            return if fails {
+                Err(error(Unavailable, "503 Slow Down"))
+            } else {
+                bucket.apply(effect)
+            };
+        }
         bucket.delay(latency).await;
         let result = match fault {
-            None | Some(StoreFault::Slow) => bucket.apply(effect),
+            None | Some(StoreFault::Slow | StoreFault::Distant) => bucket.apply(effect),
             Some(StoreFault::RefusesReads) if kind != GET => bucket.apply(effect),
             Some(StoreFault::Refuses | StoreFault::RefusesReads) => {
                 Err(error(Refused, "403 Forbidden"))
@@ -347,20 +376,42 @@ impl Store for Access {
         }))
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
-        let owned = prefix.to_owned();
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        from: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
         if prefix == BACKUPS_PREFIX {
             let mut listed_at = self.listed_at.lock();
             *listed_at = [Some(Instant::now()), listed_at[0]];
         }
-        Box::pin(self.request((LIST, prefix), move |objects| {
-            let mut listed: Vec<_> = below(objects, &owned)
-                .map(|(key, content)| Object { key: key.clone(), bytes: content.len() as u64 })
-                .collect();
-            // A store promises no order.
-            listed.reverse();
-            Ok(listed)
-        }))
+        let paging = self.bucket.state.lock().paging;
+        let limit = if prefix == BACKUPS_PREFIX { usize::MAX } else { paging.objects };
+        let after = match from {
+            Cursor::Token(key) => key.clone(),
+            Cursor::After(key) if paging.seeks => key.clone(),
+            Cursor::Start | Cursor::After(_) => prefix.to_owned(),
+        };
+        // Only its first page counts as the beginning of a sweep.
+        let place = if *from == Cursor::Start { prefix.to_owned() } else { after.clone() };
+        let owned = prefix.to_owned();
+        let list = move |objects: &mut Objects| {
+            let mut later = objects
+                .range::<str, _>((Excluded(after.as_str()), Unbounded))
+                .take_while(|(key, _)| key.starts_with(&owned));
+            let page = later.by_ref().take(limit);
+            let objects =
+                Vec::from_iter(page.map(|(key, content)| Object {
+                    key: key.clone(),
+                    bytes: content.len() as u64,
+                }));
+            let next = objects
+                .last()
+                .filter(|_| later.next().is_some())
+                .map(|last| Cursor::Token(last.key.clone()));
+            Ok(Page { objects, next })
+        };
+        Box::pin(async move { self.request((LIST, &place), list).await })
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {

@@ -1,5 +1,6 @@
 //! The store in a folder, the settings of all stores, and the errors of a bucket.
 
+use platform::Cursor;
 use platform::{Store, StoreErrorKind};
 use sapwood_tests::fixtures::store_contract::{self, assert_error, listing, put};
 use sapwood_tests::process::{Properties, Sapwood, free_port};
@@ -75,7 +76,7 @@ async fn an_unmounted_folder_takes_no_records_and_reports_none_as_missing() {
     for error in [
         put(&*store, "runs/a", "records").await.expect_err("refused"),
         store.get("runs/a", 0..1).await.expect_err("refused"),
-        store.list("runs/").await.expect_err("refused"),
+        store.list("runs/", &Cursor::Start).await.expect_err("refused"),
     ] {
         assert_error(&error, StoreErrorKind::Refused, &["file://", "mounted"]);
     }
@@ -151,7 +152,7 @@ async fn an_error_of_a_bucket_names_the_remedy_after_one_attempt() {
         let error = store.get("runs/a", 0..1).await.expect_err("it fails");
         assert_error(&error, kind, &["cannot read s3://records/prefix/runs/a", remedy]);
         assert_eq!(requests.load(Ordering::Relaxed), 1, "{code}");
-        let listing = store.list("runs/").await.expect_err("it fails");
+        let listing = store.list("runs/", &Cursor::Start).await.expect_err("it fails");
         assert_ne!(listing.kind, NotFound, "{listing}");
         assert!(!format!("{error} {listing} {store:?}").contains(SECRET), "{error} {listing}");
     }
@@ -162,7 +163,7 @@ async fn an_unreachable_store_does_not_stop_the_start() {
     let port = free_port();
     Sapwood::start_with(|properties| set_bucket(properties, port)).expect("the broker serves");
     let store = store_contract::open(|properties| set_bucket(properties, port));
-    let error = store.list("runs/").await.expect_err("nothing listens");
+    let error = store.list("runs/", &Cursor::Start).await.expect_err("nothing listens");
     assert_error(&error, StoreErrorKind::Unavailable, &["remote.store.endpoint"]);
 }
 

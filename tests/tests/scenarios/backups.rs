@@ -1,6 +1,6 @@
 //! Backups under faults, and the clusters that are restored from them.
 
-use sapwood_tests::sim::PartialFailure::Backups;
+use sapwood_tests::sim::PartialFailure::{Backups, DamagedObjects, LargeStore};
 use sapwood_tests::sim::Scale::Partial;
 use sapwood_tests::sim::{assert_repeatable, judge};
 
@@ -25,4 +25,28 @@ fn a_thousand_seeds_pass_with_a_second_cluster() {
     let counts = judge("consistent_backups", &(0..1_000), Partial(Backups));
     // Seven faults of the store, nine other faults, three kinds of backups, two kinds of restores, and the surviving producer.
     assert!(counts.is_none_or(|all| all.len() == 22 && all.values().all(|count| *count >= 50)));
+}
+
+#[test]
+fn damaged_objects_are_repaired_or_shown() {
+    judge("damaged_objects", &(0..4), Partial(DamagedObjects));
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn five_thousand_seeds_pass_with_a_store_that_harms_objects() {
+    let counts = judge("damaged_objects", &(0..5_000), Partial(DamagedObjects));
+    // Runs, tails, backups, and the only copy of some records.
+    assert!(counts.is_none_or(|all| all.len() == 4 && all.values().all(|count| *count >= 200)));
+}
+
+/// It measures the memory of its process, so it must run alone.
+#[test]
+#[ignore = "soak tier"]
+fn a_large_store_delays_neither_backups_nor_readers() {
+    let Some(figures) = judge("a_large_store", &(0..1), Partial(LargeStore)) else { return };
+    println!("{figures:#?}");
+    assert!(figures["milliseconds until an old offset is read"] <= 5_000);
+    assert!(figures["longest seconds between backups"] <= 65);
+    assert!(figures["megabytes more"] <= 50);
 }

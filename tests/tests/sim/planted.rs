@@ -72,6 +72,7 @@ fn test_of(by: By) -> &'static str {
         By::Queues => "queues_hand_out_work",
         By::Handovers => "planned_changes",
         By::Cuts => "cuts_keep",
+        By::DamagedObjects => "damaged_objects",
     }
 }
 
@@ -91,7 +92,8 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::Registry
         | By::Queues
         | By::Handovers
-        | By::Cuts => ["--workspace", "scenarios"],
+        | By::Cuts
+        | By::DamagedObjects => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {
         let output = Command::new(env!("CARGO"))

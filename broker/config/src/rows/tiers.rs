@@ -29,7 +29,8 @@ section! {
     store_account: UnlessBlank<String> = "remote.store.account", null, Check::Any, READ_ONLY;
     /// The KMS key with which the store encrypts new objects. If it is not set, the bucket's default applies. Sapwood-specific.
     store_encryption: UnlessBlank<String> = "remote.store.encryption", null, Check::Any, READ_ONLY;
-    /// If true, the broker neither writes nor deletes objects. Sapwood-specific.
+    /// If true, the broker neither writes nor deletes objects, and refuses all records, since it could not back them up.
+    /// Sapwood-specific.
     store_read_only: bool = "remote.store.read.only", "false", Check::Any, READ_ONLY;
     /// The size at which the new records of a partition are uploaded as one object, in bytes. Retention deletes whole objects.
     /// Sapwood-specific.
@@ -44,6 +45,8 @@ section! {
     /// The interval between sweeps, in milliseconds. A sweep deletes the objects that neither the cluster nor a backup needs.
     /// Sapwood-specific.
     sweep_interval: Ms<i64> = "remote.sweep.interval.ms", "3600000", at_least(1), READ_ONLY;
+    /// The time within which the sweeps read every object once, to check its content, in milliseconds. Sapwood-specific.
+    scrub_interval: Ms<i64> = "remote.scrub.interval.ms", "2592000000", at_least(1), READ_ONLY;
     /// If true, the broker does not start without `remote.store.url`. That key enables remote storage, whatever this one says.
     system_enable: bool = "remote.log.storage.system.enable", "false", Check::Any, READ_ONLY;
     /// The default of `local.retention.ms`.

@@ -95,7 +95,7 @@ pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock}
 pub use quotas::{AlterQuotas, QuotaChange};
 pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
-pub use remote::{BeginBackup, ClaimBackups, RemoteProposal, UpdateRemoteLogs};
+pub use remote::{BeginBackup, ClaimBackups, RemoteProposal, ReportDamage, UpdateRemoteLogs};
 pub use request::{Reply, Request, TypedRequest};
 pub use schemas::{check_not_registry_topic, why_schemas_unfit};
 pub use submit_error::SubmitError;

@@ -9,7 +9,8 @@ use super::links::raise_epoch;
 use super::{ApiError, Draft};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    BackupRecord, ConfigResource, ConfigValues, Image, REMOTE_VERSION, RemoteLogRecord,
+    BackupRecord, ConfigResource, ConfigValues, DamageRecord, DamagedItem, Image, REMOTE_VERSION,
+    RemoteLogRecord,
 };
 
 /// The proposals of one broker. Those of a deposed leader are ignored. A leader reads the outcome from its image.
@@ -48,7 +49,20 @@ pub struct ClaimBackups {
     pub time: TimestampMs,
 }
 
+/// A broker's findings about objects in the store.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReportDamage {
+    /// The items that are missing or damaged.
+    pub found: Vec<DamagedItem>,
+    /// The items that it has read intact, or that nothing needs any more.
+    pub cleared: Vec<DamagedItem>,
+}
+
+/// The number of damaged items from which further ones are ignored. Each takes about 100 bytes on every node.
+const DAMAGED_ITEMS_MAX: usize = 100_000;
+
 structs! {
+    ReportDamage { found, cleared }
     UpdateRemoteLogs { proposals }
     RemoteProposal { partition, leader_epoch, update }
     BeginBackup { chain, time }
@@ -126,6 +140,20 @@ pub(super) fn claim_backups(request: &ClaimBackups, draft: &mut Draft) -> Result
     for &(chain, round) in &request.backups {
         if !draft.image().remote().has_begun(chain, round) {
             draft.add(BackupRecord { chain, round, time: request.time });
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn report_damage(request: &ReportDamage, draft: &mut Draft) -> Result<(), ApiError> {
+    check_feature(draft.image())?;
+    for item in &request.cleared {
+        draft.add(DamageRecord { item: item.clone(), is_damaged: false });
+    }
+    for item in &request.found {
+        let damage = draft.image().remote().damage();
+        if !damage.contains(item) && damage.len() < DAMAGED_ITEMS_MAX {
+            draft.add(DamageRecord { item: item.clone(), is_damaged: true });
         }
     }
     Ok(())

@@ -10,7 +10,7 @@ use super::{
     IncrementalAlterConfigs, PartitionState, ProducerIdBlock, RegisterBroker, ReplicaConditions,
     ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
-use super::{BeginBackup, ClaimBackups, CompleteHandovers, UpdateRemoteLogs};
+use super::{BeginBackup, ClaimBackups, CompleteHandovers, ReportDamage, UpdateRemoteLogs};
 use super::{
     Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
 };
@@ -124,6 +124,8 @@ numbered! {
     44: ClaimBackups => Result<(), ApiError>;
     /// A leader is ready for its successors to take over.
     46: CompleteHandovers => Result<(), ApiError>;
+    /// A broker has found objects in the store damaged, or intact again.
+    47: ReportDamage => Result<(), ApiError>;
 }
 
 impl Request {
@@ -173,6 +175,7 @@ impl Request {
             | Self::CopyItems(_)
             | Self::BeginBackup(_)
             | Self::ClaimBackups(_)
+            | Self::ReportDamage(_)
             | Self::CreateAcls(_) => false,
         }
     }
@@ -238,6 +241,7 @@ impl Controller {
             UpdateRemoteLogs(request) => remote::update_logs(&request, draft),
             BeginBackup(request) => remote::begin_backup(&request, draft),
             ClaimBackups(request) => remote::claim_backups(&request, draft),
+            ReportDamage(request) => remote::report_damage(&request, draft),
         }
     }
 }

@@ -23,6 +23,7 @@ mod acl_filter;
 pub mod backup;
 pub mod codec;
 mod config_resource;
+mod damage;
 mod diff;
 pub mod eviction;
 mod feature;
@@ -39,6 +40,7 @@ mod topic_ref;
 
 pub use acl_filter::{AclFilter, PatternFilter};
 pub use config_resource::{ConfigResource, ResourceKind};
+pub use damage::{Damage, DamagedItem, SpanRange, SpanRanges};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, REGISTRY_VERSION,
@@ -55,11 +57,11 @@ pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use reassignment::Reassignment;
 pub use record::{
     AclRecord, BackupRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord,
-    ConfigRecord, DelegationTokenRecord, Endpoint, FeatureRecord, HandoverRecord, LeaderChange,
-    LinkRecord, LinkedItemRecord, LinkedTopicRecord, MissedMarkerRecord, PartitionChangeRecord,
-    PartitionRecord, ProducerIdsRecord, PurgedTopicRecord, QuotaRecord, Record, RemoteLogRecord,
-    RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord, RestoredTopicRecord,
-    ScramCredentialRecord, TopicRecord, TrashStateRecord, TrashTopicRecord,
+    ConfigRecord, DamageRecord, DelegationTokenRecord, Endpoint, FeatureRecord, HandoverRecord,
+    LeaderChange, LinkRecord, LinkedItemRecord, LinkedTopicRecord, MissedMarkerRecord,
+    PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, PurgedTopicRecord, QuotaRecord,
+    Record, RemoteLogRecord, RemoveBrokerRecord, RemoveTopicRecord, RestoreTopicRecord,
+    RestoredTopicRecord, ScramCredentialRecord, TopicRecord, TrashStateRecord, TrashTopicRecord,
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;

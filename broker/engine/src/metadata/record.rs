@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::codec::{CodecError, Field, Reader, structs};
 use super::config_resource::ConfigResource;
+use super::damage::DamagedItem;
 use super::feature::MetadataVersion;
 use super::image::{MissedMarker, Restored, TrashState};
 use super::link::{Link, LinkedItem, LinkedTopic};
@@ -375,6 +376,14 @@ records! {
         partition_epoch: i32,
         /// The follower that is to take over; `None` cancels the handover.
         successor: Option<NodeId>,
+    }
+
+    /// The state of some objects in the store.
+    Damage(DamageRecord) = 29, since [30] {
+        /// The objects.
+        item: DamagedItem,
+        /// False if they are intact again, or no longer needed.
+        is_damaged: bool,
     }
 }
 

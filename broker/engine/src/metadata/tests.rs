@@ -156,10 +156,13 @@ fn the_encoding_of_remote_records_is_stable() {
     let update =
         Some(RemoteUpdate { start: Offset(3), span: Some((span, LeaderEpoch(8))), generation });
     let (topic_id, partition) = (id(1), PartitionIndex(2));
-    let records: [Record; 3] = [
+    let runs = DamagedItem::Runs(SpanRange { partition: (topic_id, partition), span });
+    let records: [Record; 5] = [
         RemoteLogRecord { topic_id, partition, update }.into(),
         RemoteLogRecord { topic_id, partition, update: None }.into(),
         BackupRecord { chain: id(1).0, round: 2, time: TimestampMs(3) }.into(),
+        DamageRecord { item: runs, is_damaged: true }.into(),
+        DamageRecord { item: DamagedItem::Object("k".to_owned()), is_damaged: false }.into(),
     ];
     let id1 = "00000000000000000000000000000001";
     let span = "00000004 0000000000000005 0000000000000006 0000000000000007 00000008";
@@ -167,6 +170,10 @@ fn the_encoding_of_remote_records_is_stable() {
         format!("4d1a00 {id1} 00000002 01 0000000000000003 01 {span} 01 00000009 000000000000000a"),
         format!("171a00 {id1} 00000002 00"),
         format!("221b00 {id1} 0000000000000002 0000000000000003"),
+        format!(
+            "341d00 00 {id1} 00000002 00000004 0000000000000005 0000000000000006 0000000000000007 01"
+        ),
+        "061d00 01 016b 00".to_owned(),
     ];
     let written = records.clone().map(|record| hex(&encoded(&[record])));
     assert_eq!(written, golden.map(|line| line.replace(' ', "")));

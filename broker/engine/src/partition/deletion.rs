@@ -47,6 +47,15 @@ pub struct Deletion {
     start: Offset,
 }
 
+/// The result of an [offload](Partition::offload).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Offloaded {
+    /// The offsets whose local copies are gone.
+    pub removed: Range<Offset>,
+    /// The offsets that only wait for the confirmation of their runs.
+    pub unconfirmed: Range<Offset>,
+}
+
 impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
     pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
@@ -114,29 +123,35 @@ impl<W: Waiter> Partition<W> {
         self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
     }
 
-    /// Returns the local start that a reason asks for, whether or not those records are uploaded. Blocks.
-    pub fn wanted_offload(&self, reason: Offload, broker: &Circumstances) -> Offset {
+    /// Removes the local copies of the uploaded records that a reason asks for, as far as their runs are `confirmed`: the leader has
+    /// just read them back. The upload of the other records becomes urgent. Blocks.
+    pub fn offload(
+        &mut self,
+        reason: Offload,
+        broker: &Circumstances,
+        confirmed: Offset,
+    ) -> Offloaded {
+        let local_start = self.log.start_offset();
         let facts = (&self.facts(broker), self.log.size_bytes());
-        wanted_local_start(reason, facts, || self.log.segment_ages())
+        let wanted = wanted_local_start(reason, facts, || self.log.segment_ages());
+        if wanted > local_start
+            && let Some(tier) = self.begin_tier()
+        {
+            tier.awaited = tier.awaited.max(wanted);
+        }
+        let covered = self.offloadable();
+        let target = self.local_start_within(wanted, covered);
+        let allowed = self.local_start_within(wanted, covered.min(confirmed));
+        self.advance_local_start(allowed);
+        Offloaded { removed: local_start..allowed, unconfirmed: allowed..target }
     }
 
-    /// Removes the local copies of the uploaded records that a reason asks for, and returns their offsets. The upload of the others
-    /// becomes urgent. Blocks.
-    pub fn offload(&mut self, reason: Offload, broker: &Circumstances) -> Range<Offset> {
-        let local_start = self.log.start_offset();
-        let wanted = self.wanted_offload(reason, broker);
-        if wanted == local_start {
-            return local_start..local_start;
-        }
-        let Some(tier) = self.begin_tier() else { return local_start..local_start };
-        tier.awaited = tier.awaited.max(wanted);
-        let covered = self.offloadable();
-        // A part of a segment frees no space.
+    /// Returns `wanted`, or else the last local start up to `limit` that frees space: a part of a segment frees none.
+    fn local_start_within(&self, wanted: Offset, limit: Offset) -> Offset {
         let bases = self.log.segments().map(|segment| segment.base_offset);
-        let whole = bases.take_while(|base| *base <= covered).last().unwrap_or(local_start);
-        let allowed = if wanted <= covered { wanted } else { whole.max(local_start) };
-        self.advance_local_start(allowed);
-        local_start..allowed
+        let whole = bases.take_while(|base| *base <= limit).last().unwrap_or_default();
+        let start = if wanted <= limit { wanted } else { whole };
+        start.max(self.log.start_offset())
     }
 
     /// Moves the start of the local log forward. The caller has asked the rule, or follows a log start that the rule has allowed.

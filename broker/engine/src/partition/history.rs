@@ -1,10 +1,11 @@
 //! The history of a partition: the records before its local start, which only its leader reads, from the runs in the store.
 
-use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicId};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use storage::log::{ReadLimits, Unread};
 use storage::remote::{Run, RunName};
 
-use super::{Partition, Tier, Waiter};
+use super::tier::KnownRun;
+use super::{Partition, Seek, Tier, Waiter};
 
 /// A planned read from one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,11 +44,12 @@ impl<W: Waiter> Partition<W> {
     pub(super) fn plan_remote(&self, from: Offset) -> Option<RemotePlan> {
         let up_to = self.log.start_offset();
         let tier = self.tier().filter(|_| from < up_to)?;
-        let runs = tier.find(from).into_iter().flat_map(|at| tier.runs().range(at..));
+        let positions = tier.position_of(from).unwrap_or(tier.runs.len())..tier.runs.len();
+        let runs = positions.map(|at| tier.run_at(at));
         let runs = runs.take_while(|run| run.first < up_to).take(1 + RemotePlan::AHEAD_MAX);
         Some(RemotePlan {
             partition: (self.topic_id, self.id.partition),
-            runs: runs.copied().collect(),
+            runs: runs.collect(),
             is_listed: tier.is_listed(),
             from,
             limits: ReadLimits { max_bytes: 0, up_to, at_least_one: true },
@@ -60,7 +62,7 @@ impl<W: Waiter> Partition<W> {
     pub fn history_reaching(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
         let tier = self.tier_with_history()?;
         let mut from = from.max(self.offsets().start);
-        for run in tier.runs().range(tier.runs().partition_point(|run| run.end <= from)..) {
+        for run in tier.runs.range(tier.runs.partition_point(|run| run.end <= from)..) {
             if run.first > from || run.youngest >= time {
                 break;
             }
@@ -71,15 +73,16 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns an upper bound for the timestamps in the known runs of the history.
     pub fn youngest_in_history(&self) -> Option<TimestampMs> {
-        let runs = self.tier_with_history()?.runs().iter();
+        let runs = self.tier_with_history()?.runs.iter();
         runs.take_while(|run| run.first < self.log.start_offset()).map(|run| run.youngest).max()
     }
 
     /// Describes an unread record of the history by the names of the runs alone. Its time lies between those of two runs.
     pub fn unread_in_history(&self, offset: Offset) -> Option<Unread> {
         let tier = self.tier_with_history()?;
-        let (at, runs) = (tier.find(offset)?, tier.runs());
-        let Run { first, end, youngest, .. } = runs[at];
+        let at = tier.position_of(offset)?;
+        let runs = &tier.runs;
+        let KnownRun { first, end, youngest, .. } = runs[at];
         let oldest = runs[at.saturating_sub(1)].youngest.min(youngest);
         let part = (offset.get() - first.get()) as f64 / (end.get() - first.get()) as f64;
         let elapsed = (youngest.get().saturating_sub(oldest.get()) as f64 * part) as i64;
@@ -88,8 +91,31 @@ impl<W: Waiter> Partition<W> {
             offset,
             timestamp: TimestampMs(oldest.get().saturating_add(elapsed)),
             youngest,
-            later_bytes: later.map(|run| run.bytes).sum::<u64>() + self.log.size_bytes(),
+            later_bytes: later.map(|run| u64::from(run.bytes)).sum::<u64>() + self.log.size_bytes(),
         })
+    }
+
+    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The names of the runs tell where an epoch
+    /// ends, because no run has records of two epochs. Fails if those runs are not listed yet.
+    pub fn end_of_epoch_in_history(
+        &self,
+        epoch: LeaderEpoch,
+    ) -> Result<Option<(LeaderEpoch, Offset)>, Seek> {
+        let is_local = self.log.epochs().earliest().is_some_and(|first| first.epoch <= epoch);
+        let tier = self.tier_with_history().filter(|tier| epoch < tier.log().last_epoch);
+        let Some(tier) = tier.filter(|_| epoch != LeaderEpoch::NONE && !is_local) else {
+            return Ok(self.end_of_epoch(epoch));
+        };
+        let seek = Seek::EndOfEpoch(epoch);
+        if !tier.is_listed() && tier.search_range(seek).is_some() {
+            return Err(seek);
+        }
+        let later = tier.runs.partition_point(|run| run.last_epoch <= epoch);
+        let unknown = tier.unknown_before(later);
+        let end = unknown.end.max(self.offsets().start).min(self.log.start_offset());
+        // A missing run may have records of that epoch, and a consumer must not take them for truncated.
+        let before = later.checked_sub(1).filter(|_| unknown.is_empty());
+        Ok(Some((before.map_or(epoch, |at| tier.runs[at].last_epoch), end)))
     }
 
     fn tier_with_history(&self) -> Option<&Tier> {
@@ -130,7 +156,8 @@ mod tests {
 
     fn listed(firsts: &[i64]) -> Partition<Woken> {
         let mut partition = tiered();
-        partition.note_listing(EPOCH, Offset(40), firsts.iter().copied().map(run).collect());
+        partition.note_runs(EPOCH, firsts.iter().copied().map(run).collect());
+        partition.finish_listing(EPOCH, Offset(40));
         partition
     }
 

@@ -50,7 +50,7 @@ use self::linked::Linked;
 use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
-pub use deletion::Deletion;
+pub use deletion::{Deletion, Offloaded};
 pub use doubt::{Comparison, Doubt, Verdict};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
@@ -67,7 +67,7 @@ pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
 pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
 pub use retention::{Circumstances, Offload, Policy, Reason, Tail};
-pub use tier::{Tier, Upload};
+pub use tier::{Seek, Tier, Upload};
 pub use upkeep::Upkeep;
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 

@@ -49,7 +49,10 @@ mod tests {
             |ms| Circumstances { policy, date: Some(TimestampMs(ms)), ..Circumstances::default() };
         let mut partition = led(3);
         assert_eq!(partition.next_offload(&at(50)), Some(TimestampMs(100)));
-        assert_eq!(partition.offload(Offload::Retention, &at(200)), Offset::ZERO..Offset::ZERO);
+        assert_eq!(
+            partition.offload(Offload::Retention, &at(200), Offset(i64::MAX)).removed,
+            Offset::ZERO..Offset::ZERO
+        );
         assert!(partition.tier().is_some_and(Tier::is_awaited));
         assert_eq!(partition.next_offload(&at(200)), Some(TimestampMs(0)));
     }

@@ -10,6 +10,7 @@
 //! deleted. Nothing here outlasts a leadership. A [compacted] log differs in a few rules.
 
 mod compacted;
+mod known_runs;
 
 use std::collections::VecDeque;
 
@@ -17,6 +18,8 @@ use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::SegmentAge;
 use storage::remote::{RemoteLog, RemoteUpdate, Run, Span, SpanId};
 
+pub(super) use self::known_runs::KnownRun;
+pub use self::known_runs::Seek;
 use super::{Partition, Waiter};
 
 /// The state of an uploaded partition.
@@ -27,8 +30,8 @@ pub struct Tier {
     log: RemoteLog,
     /// The log start that the rule for deletion has allowed.
     pub(super) wanted_start: Offset,
-    /// The runs that count, as far as they are known, in ascending order.
-    runs: VecDeque<Run>,
+    /// The runs that count, as far as they are known, in ascending order. Those of a compacted log are never known.
+    pub(super) runs: VecDeque<KnownRun>,
     /// True if `runs` has all that the store has.
     is_listed: bool,
     /// The span that this leader extends. It ends with the last upload.
@@ -82,21 +85,15 @@ impl Tier {
         &self.log
     }
 
-    /// Returns the known runs that count, in ascending order. If they are [listed](Self::is_listed), a gap is a missing run. Those
-    /// of a compacted log are never known.
-    pub fn runs(&self) -> &VecDeque<Run> {
-        &self.runs
-    }
-
     /// Returns the size of the runs that count, if it is known.
     pub fn stored_bytes(&self) -> Option<u64> {
         match self.log.is_compacted && !self.log.spans.is_empty() {
             true => Some(self.log.generation.bytes),
-            false => self.is_listed.then(|| self.runs.iter().map(|run| run.bytes).sum()),
+            false => self.is_listed.then(|| self.runs.iter().map(|run| u64::from(run.bytes)).sum()),
         }
     }
 
-    /// Returns whether the runs of earlier leaders are known.
+    /// Returns whether the runs of earlier leaders are known, so that a gap is a missing run.
     pub fn is_listed(&self) -> bool {
         self.is_listed
     }
@@ -104,12 +101,6 @@ impl Tier {
     /// Returns whether local retention or a full disk waits for records that do not count yet.
     pub fn is_awaited(&self) -> bool {
         self.awaited > self.log.end()
-    }
-
-    /// Returns the position in [`Self::runs`] of the run with this offset.
-    pub fn find(&self, offset: Offset) -> Option<usize> {
-        let at = self.runs.partition_point(|run| run.end <= offset);
-        self.runs.get(at).filter(|run| run.first <= offset).map(|_| at)
     }
 
     /// Returns the offset at which the remote log may end once all uploads and proposals have arrived. A log must never be truncated
@@ -142,7 +133,7 @@ impl Tier {
         let earlier =
             self.runs.iter().take_while(move |run| has_history && run.first < local_start);
         earlier.map(move |run| {
-            let bytes = if run.end <= local_start { run.bytes } else { 0 };
+            let bytes = u64::from(if run.end <= local_start { run.bytes } else { 0 });
             let live = (run.end.get() - self.log.start.max(run.first).get()) as f64;
             let live_bytes =
                 (bytes as f64 * live / (run.end.get() - run.first.get()) as f64) as u64;
@@ -165,9 +156,10 @@ impl Tier {
         let known_end = self.log.end();
         self.log = log.clone();
         self.wanted_start = self.wanted_start.max(log.start);
-        self.runs.extend(self.uploaded.extract_if(.., |run| log.contains(run)));
-        self.uploaded.retain(|run| run.end > log.start);
         while self.runs.pop_front_if(|run| run.end <= log.start).is_some() {}
+        let committed = Vec::from_iter(self.uploaded.extract_if(.., |run| log.contains(run)));
+        self.add_runs(committed);
+        self.uploaded.retain(|run| run.end > log.start);
         let Some(last) = log.spans.last() else {
             self.is_listed = true;
             return;
@@ -252,22 +244,18 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Notes a listing of the partition's runs. It was requested when the remote log ended at `as_of`.
-    pub fn note_listing(&mut self, epoch: LeaderEpoch, as_of: Offset, mut listed: Vec<Run>) {
-        let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) else { return };
-        listed.retain(|run| run.end <= as_of && tier.log.contains(run));
-        listed.extend(tier.runs.iter().filter(|run| run.end > as_of));
-        listed.sort_by_key(|run| run.first);
-        listed.dedup_by_key(|run| run.first);
-        tier.runs = listed.into();
-        // An abandoned span may have been committed since the request.
-        tier.is_listed = tier.covered_from(as_of.max(tier.log.start)) >= tier.log.end();
+    /// Notes runs that the store has: a page of a listing, or a repair.
+    pub fn note_runs(&mut self, epoch: LeaderEpoch, runs: Vec<Run>) {
+        if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
+            tier.add_runs(runs);
+        }
     }
 
-    /// Forgets which runs the store has. No local record is offloaded before the next listing has shown its run.
-    pub fn forget_listing(&mut self) {
-        if let Some(tier) = &mut self.tier {
-            (tier.runs, tier.is_listed) = (VecDeque::new(), tier.log.spans.is_empty());
+    /// Notes that all pages of a listing are [noted](Self::note_runs). It began when the remote log ended at `as_of`.
+    pub fn finish_listing(&mut self, epoch: LeaderEpoch, as_of: Offset) {
+        if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
+            // An abandoned span may have been committed since.
+            tier.is_listed = tier.covered_from(as_of.max(tier.log.start)) >= tier.log.end();
         }
     }
 

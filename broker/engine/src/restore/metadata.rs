@@ -9,16 +9,24 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId, TopicName};
 use protocol::placement::{self, State};
 
-use super::{Destination, announcement, fnv};
-use crate::metadata::backup::{Backup, BackupName};
+use super::{Destination, announcement, fnv, lineage};
+use crate::metadata::backup::{Backup, BackupName, RetentionDefaults};
 use crate::metadata::{
-    BackupRecord, ClusterRecord, ConfigResource, Image, PartitionRecord, ProducerIds,
+    BackupRecord, ClusterRecord, ConfigRecord, ConfigResource, Image, PartitionRecord, ProducerIds,
     ProducerIdsRecord, Record, RemoteLogRecord, ResourceKind, Topic,
 };
 
 /// Parts of the keys of Kafka's passwords and private keys. Only an adoption can have brought those into the metadata.
 const SENSITIVE: [&str; 6] =
     ["password", "passphrase", "secret", "jaas", "ssl.keystore.key", "certificate"];
+
+/// The topic settings that have a meaning only with a store.
+const TIERING_KEYS: [&str; 4] = [
+    "remote.storage.enable",
+    "remote.log.copy.disable",
+    "local.retention.ms",
+    "local.retention.bytes",
+];
 
 /// The maximum number of jumps of the leader epoch of `_schemas` in one restore.
 const SCHEMAS_JUMPS_MAX: u128 = 64;
@@ -60,7 +68,59 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
     }
     let BackupName { chain, round, time, .. } = announcement(name, to);
     image.fold(&BackupRecord { chain, round, time }.into());
+    image.fold(&BackupRecord { chain: lineage(&name.cluster_id), round: name.round, time }.into());
     Restored { image, notes: notes(&old, to) }
+}
+
+impl Restored {
+    /// Makes the new cluster keep at least what the old one has kept. `own` are the defaults of the node that is restored. Those that
+    /// would delete more are overridden by cluster-wide settings.
+    pub fn keep_retention(&mut self, old: RetentionDefaults, own: RetentionDefaults) {
+        let is_lower = |own: i64, old: i64| own >= 0 && (old < 0 || own < old);
+        if is_lower(own.ms, old.ms) {
+            self.set_default("log.retention.ms", &old.ms.to_string());
+        }
+        if is_lower(own.bytes, old.bytes) {
+            self.set_default("log.retention.bytes", &old.bytes.to_string());
+        }
+        if (own.compacts && !old.compacts) || (own.deletes && !old.deletes) {
+            let policies = [old.compacts.then_some("compact"), old.deletes.then_some("delete")];
+            self.set_default(
+                "log.cleanup.policy",
+                &Vec::from_iter(policies.into_iter().flatten()).join(","),
+            );
+        }
+    }
+
+    /// Makes the new cluster independent of the store, because its disks get all records.
+    pub fn leave_store(&mut self) {
+        let before = self.image.clone();
+        for (&(topic_id, partition), _) in before.remote().logs() {
+            self.image.fold(&RemoteLogRecord { topic_id, partition, update: None }.into());
+        }
+        for (resource, values) in before.configs().iter() {
+            for key in values.keys().filter(|key| TIERING_KEYS.contains(&key.as_ref())) {
+                self.image.fold(
+                    &ConfigRecord { resource: resource.clone(), key: Arc::clone(key), value: None }
+                        .into(),
+                );
+            }
+        }
+        self.notes.push("All records go to the disks, and no topic is tiered any more.".to_owned());
+    }
+
+    fn set_default(&mut self, key: &str, value: &str) {
+        let resource = ConfigResource::all_brokers();
+        // A cluster-wide setting comes back with the metadata.
+        if self.image.configs().value(&resource, key).is_some() {
+            return;
+        }
+        self.image
+            .fold(&ConfigRecord { resource, key: key.into(), value: Some(value.into()) }.into());
+        self.notes.push(format!(
+            "The old cluster had {key}={value}. This node's configuration would delete more, so that value becomes a cluster-wide setting."
+        ));
+    }
 }
 
 type Partitions = BTreeMap<(TopicId, PartitionIndex), PartitionRecord>;
@@ -138,6 +198,8 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         | Record::Handover(_)
         | Record::RemoteLog(_)
         | Record::Backup(_) => None,
+        // The restore has checked the objects itself, and the first sweep does so again.
+        Record::Damage(_) => None,
         // A snapshot has no changes.
         Record::RemoveTopic(_)
         | Record::RestoreTopic(_)

@@ -12,7 +12,7 @@ pub use self::metadata::{Restored, image};
 use crate::coordinator::PartitionMachine;
 use crate::metadata::backup::{BackupKind, BackupName, CoordinatorBackup, CoordinatorRecord};
 use crate::metadata::codec::Field;
-use crate::metadata::{Image, Partition};
+use crate::metadata::{Image, Partition, Remote};
 use crate::{group, share};
 
 /// The cluster that a restore creates.
@@ -50,6 +50,17 @@ pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
         kind: BackupKind::Empty,
         cluster_id: to.cluster_id.clone(),
     }
+}
+
+/// Returns whether a cluster was restored from this backup, or from a later one of the same cluster. Any other backup may have
+/// records that it has never had.
+pub fn is_ancestor(backup: &BackupName, remote: &Remote) -> bool {
+    remote.has_begun(lineage(&backup.cluster_id), backup.round)
+}
+
+/// Returns the id of a chain without backups, whose round in a restored image is that of the restored backup of this cluster.
+fn lineage(cluster_id: &str) -> Uuid {
+    Uuid::from_u128(fnv(cluster_id.as_bytes()))
 }
 
 /// Returns the FNV-1a hash, which is the same in every release.

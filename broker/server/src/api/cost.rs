@@ -61,6 +61,7 @@ impl Growth {
             | ApiKey::DescribeClientQuotas
             | ApiKey::DescribeConfigs
             | ApiKey::DescribeDelegationToken
+            | ApiKey::DescribeForeignBackups
             | ApiKey::DescribeGroups
             | ApiKey::DescribeLinks
             | ApiKey::DescribeLogDirs

@@ -1,61 +1,205 @@
 //! The requests of operators. Any broker handles them.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use engine::controller::{ApiError, ClaimBackups};
+use engine::controller::{ApiError, ClaimBackups, ReportDamage};
 use engine::metadata::backup::{BackupKind, BackupName};
+use engine::metadata::{DamagedItem, Image, SpanRange, SpanRanges};
+use engine::restore::is_ancestor;
+use futures::future::try_join_all;
+use platform::{Pages, Retries};
 use protocol::ErrorCode;
-use protocol::extension::ListedBackup;
+use protocol::extension::{ForeignRecords, ListedBackup};
+use storage::remote::{RUNS_PREFIX, RunName};
+use tokio::time::timeout;
 
-use super::listing::Listing;
-use super::require_bucket;
+use super::listing::{Listing, Read};
 use super::round::{Round, enable_feature};
+use super::{REQUESTS_MAX, compute, require_bucket, store_failed};
 use crate::Broker;
+use crate::logs::remote::bucket::Bucket;
+
+/// The time for which the runs of foreign backups are counted. A client waits for it.
+const COUNT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Describes the backups in this broker's store, oldest first.
 pub(crate) async fn list(broker: &Broker) -> Result<Vec<ListedBackup>, ApiError> {
     let bucket = require_bucket(broker)?;
     let _turn = broker.backups.turn.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let (image, date) = (broker.image(), broker.date());
-    let describe = |(name, bytes): (&BackupName, &u64)| ListedBackup {
-        key: name.key(),
-        cluster_id: name.cluster_id.clone(),
-        age_ms: date.get().saturating_sub(name.time.get()).max(0),
-        bytes: i64::try_from(*bytes).unwrap_or(i64::MAX),
-        is_own: name.is_own(image.remote()),
-        is_consistent: name.kind == BackupKind::Consistent,
-        is_empty: name.kind == BackupKind::Empty,
-    };
-    Ok(listing.backups().iter().map(describe).collect())
+    let image = broker.image();
+    let date = broker.date();
+    let unrelated = BTreeSet::from_iter(listing.unrelated(image.remote()));
+    let mut described = Vec::new();
+    for group in Vec::from_iter(listing.backups()).chunks(REQUESTS_MAX) {
+        let mut checks = Vec::new();
+        for (name, _) in group {
+            checks.push(is_damaged(broker, bucket, &listing, name, &image));
+        }
+        for (&(name, bytes), is_damaged) in group.iter().zip(try_join_all(checks).await?) {
+            described.push(ListedBackup {
+                key: name.key(),
+                cluster_id: name.cluster_id.clone(),
+                age_ms: date.get().saturating_sub(name.time.get()).max(0),
+                bytes: i64::try_from(*bytes).unwrap_or(i64::MAX),
+                is_own: name.is_own(image.remote()),
+                is_unrelated: unrelated.contains(name),
+                is_consistent: name.kind == BackupKind::Consistent && !is_damaged,
+                is_empty: name.kind == BackupKind::Empty,
+                is_damaged,
+            });
+        }
+    }
+    Ok(described)
 }
 
-/// Makes the foreign backups with these keys this cluster's. With `begins_again`, it writes a backup if the store has none of this
-/// cluster.
+/// Returns whether known damage affects a backup. Only then does this cost a request.
+async fn is_damaged(
+    broker: &Broker,
+    bucket: &Bucket,
+    listing: &Listing,
+    name: &BackupName,
+    image: &Image,
+) -> Result<bool, ApiError> {
+    let damage = image.remote().damage();
+    if damage.is_empty() || name.kind == BackupKind::Empty {
+        return Ok(false);
+    }
+    match listing.read(broker, bucket, name, Retries::FEW).await? {
+        Read::Intact(backup) => Ok(damage.affects(name, &backup)),
+        Read::Damaged | Read::Expired => Ok(true),
+    }
+}
+
+/// Makes the foreign backups with these keys this cluster's, so that they expire. Without `accepts_loss`, it must have been restored
+/// from them.
 pub(crate) async fn claim(
     broker: &Broker,
     keys: Vec<String>,
-    begins_again: bool,
+    accepts_loss: bool,
 ) -> Result<(), ApiError> {
-    let bucket = require_bucket(broker)?;
-    let writable = bucket.check_writable();
-    writable.map_err(|error| ApiError::new(ErrorCode::PolicyViolation, error.message))?;
+    let bucket = require_writable(broker)?;
     let _turn = broker.backups.turn.lock().await;
-    let (listing, keys) = (Listing::fetch(bucket).await?, BTreeSet::from_iter(keys));
-    let foreign = listing.foreign(broker.image().remote());
+    let listing = Listing::fetch(bucket).await?;
+    let image = broker.image();
+    let keys = BTreeSet::from_iter(keys);
+    let foreign = listing.foreign(image.remote());
     if let Some(new) = foreign.iter().find(|name| !keys.contains(&name.key())) {
-        let message = format!(
-            "backup {} has appeared since the listing, so its cluster may be running; stop it, and try again",
-            new.key()
-        );
-        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        let key = new.key();
+        return refuse(format!(
+            "backup {key} has appeared since the listing, so its cluster may be running; stop it, and try again"
+        ));
     }
-    if !foreign.is_empty() {
-        enable_feature(broker).await?;
-        let backups = foreign.iter().map(|name| (name.chain, name.round)).collect();
-        broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await??;
-    } else if begins_again && listing.backups().is_empty() {
-        Round::begin(broker, broker.platform.random.uuid()).await?.announce(broker, bucket).await?;
+    if let Some(name) = listing.unrelated(image.remote()).last().filter(|_| !accepts_loss) {
+        return refuse(format!(
+            "this cluster was not restored from {}, which may have the only copy of some records; restore it elsewhere to keep them. \
+             `sapwood cluster backups discard --dry-run` shows what would be lost",
+            name.key()
+        ));
+    }
+    if foreign.is_empty() {
+        return Ok(());
+    }
+    enable_feature(broker).await?;
+    if !listing.has_own(image.remote())
+        && !foreign.iter().any(|name| is_ancestor(name, image.remote()))
+    {
+        doubt_all_runs(broker).await?;
+    }
+    let backups = foreign.iter().map(|name| (name.chain, name.round)).collect();
+    broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
+}
+
+/// Writes the first backup into a store that has none, although the cluster has uploaded records elsewhere.
+pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
+    let bucket = require_writable(broker)?;
+    let _turn = broker.backups.turn.lock().await;
+    if !Listing::fetch(bucket).await?.backups().is_empty() {
+        return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
+    }
+    let round = Round::begin(broker, broker.platform.random.uuid()).await?;
+    doubt_all_runs(broker).await?;
+    round.announce(broker, bucket).await
+}
+
+/// Reports all runs as missing, before a store without this cluster's backups becomes its own. Leaders then upload what they still
+/// have, and no backup counts as good without the rest.
+async fn doubt_all_runs(broker: &Broker) -> Result<(), ApiError> {
+    let found = broker.image().remote().span_ranges().map(DamagedItem::Runs).collect();
+    broker.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await
+}
+
+/// Returns the records that only the foreign backups keep in the store.
+pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, ApiError> {
+    let bucket = require_bucket(broker)?;
+    let _turn = broker.backups.turn.lock().await;
+    let listing = Listing::fetch(bucket).await?;
+    let image = broker.image();
+    let own = SpanRanges::from_iter(image.remote().span_ranges());
+    let mut runs = SpanRanges::default();
+    let mut tails = BTreeSet::new();
+    let mut topics = BTreeSet::new();
+    for name in listing.foreign(image.remote()) {
+        let Read::Intact(backup) = listing.read(broker, bucket, name, Retries::FEW).await? else {
+            continue;
+        };
+        // A restore has downloaded the tails.
+        let has_other_tails = !is_ancestor(name, image.remote());
+        tails.extend(backup.tails.iter().copied().filter(|_| has_other_tails));
+        let records = backup.records;
+        let old = compute(broker, move || Image::default().apply(&records)).await?;
+        for log in &backup.logs {
+            let mut is_affected = has_other_tails && log.series.is_some();
+            for range in
+                SpanRange::of_log(log.partition, &log.remote).filter(|range| !own.contains(*range))
+            {
+                runs.insert(range);
+                is_affected = true;
+            }
+            let trashed = old.trash().get(log.partition.0).map(|trashed| &trashed.topic);
+            let topic = old.topics().by_id(log.partition.0).or(trashed).filter(|_| is_affected);
+            topics.extend(topic.map(|topic| topic.name.to_string()));
+        }
+    }
+    let mut bytes: u64 = tails.iter().map(|tail| tail.bytes).sum();
+    let counted = timeout(COUNT_LIMIT, count_bytes(bucket, &runs.without(&own), &mut bytes)).await;
+    let is_lower_bound = counted.ok().transpose()?.is_none();
+    Ok(ForeignRecords {
+        topics: topics.into_iter().collect(),
+        bytes: i64::try_from(bytes).unwrap_or(i64::MAX),
+        is_lower_bound,
+    })
+}
+
+/// Adds the lengths of the runs with these offsets to `bytes`, page by page.
+async fn count_bytes(
+    bucket: &Bucket,
+    ranges: &SpanRanges,
+    bytes: &mut u64,
+) -> Result<(), ApiError> {
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    let mut pages = Pages::new(bucket, RUNS_PREFIX, Retries::FEW);
+    while let Some(page) = pages.next_page().await.map_err(store_failed)? {
+        for object in page {
+            if RunName::parse(&object.key)
+                .is_some_and(|name| ranges.overlaps(SpanRange::of_run(&name)))
+            {
+                *bytes += object.bytes;
+            }
+        }
     }
     Ok(())
+}
+
+fn require_writable(broker: &Broker) -> Result<&Bucket, ApiError> {
+    let bucket = require_bucket(broker)?;
+    bucket.check_writable().or_else(|error| refuse(error.message))?;
+    Ok(bucket)
+}
+
+fn refuse(message: String) -> Result<(), ApiError> {
+    Err(ApiError::new(ErrorCode::PolicyViolation, message))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use engine::controller::ApiError;
 use engine::metadata::backup::BackupName;
-use platform::StoreErrorKind;
+use platform::{Store, StoreErrorKind};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -61,8 +61,6 @@ pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, A
     bucket.set_own(is_own);
     if is_own && !was_own {
         info!("the object store has a backup of this cluster");
-    } else if was_own && !is_own {
-        broker.partitions.forget_listings();
     }
     Ok(listing)
 }
@@ -74,6 +72,6 @@ pub(super) fn evidence<'a>(
     listing: &'a Listing,
 ) -> Option<&'a BackupName> {
     // A rehearsal writes no backup, and the original lets those that it knows expire.
-    let (image, is_rehearsal) = (broker.image(), bucket.check_writable().is_err());
+    let (image, is_rehearsal) = (broker.image(), bucket.is_read_only());
     listing.backups().keys().rfind(|name| is_rehearsal || name.is_own(image.remote()))
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 use engine::controller::ApiError;
 use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName};
 use engine::metadata::{Image, Remote};
-use platform::Object;
+use engine::restore::is_ancestor;
+use platform::{Object, Pages, Retries, Store, StoreErrorKind};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
@@ -21,12 +22,23 @@ const RECENT: usize = 15;
 const KEPT_MAX: usize = 3_000;
 
 /// The backups with their sizes, oldest first. Objects with other names are left out.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Listing(BTreeMap<BackupName, u64>);
 
+/// The result of reading a backup.
+#[derive(Debug)]
+pub(super) enum Read {
+    Intact(Backup),
+    /// Its checksum is wrong.
+    Damaged,
+    /// It is gone since the listing.
+    Expired,
+}
+
 impl Listing {
-    pub(super) async fn fetch(bucket: &Bucket) -> Result<Self, ApiError> {
-        Ok(Self::of(&bucket.list(BACKUPS_PREFIX).await.map_err(store_failed)?))
+    pub(super) async fn fetch(store: &dyn Store) -> Result<Self, ApiError> {
+        let objects = Pages::new(store, BACKUPS_PREFIX, Retries::NONE).collect().await;
+        Ok(Self::of(&objects.map_err(store_failed)?))
     }
 
     fn of(objects: &[Object]) -> Self {
@@ -40,18 +52,32 @@ impl Listing {
         &self.0
     }
 
-    /// Reads a listed backup. A damaged one is a CORRUPT_MESSAGE.
+    /// Reads a listed backup.
     pub(super) async fn read(
         &self,
         broker: &Broker,
         bucket: &Bucket,
         name: &BackupName,
-    ) -> Result<Backup, ApiError> {
-        let (key, size) = (name.key(), self.0.get(name).copied().unwrap_or_default());
-        let bytes = bucket.get(&key, 0..size).await.map_err(store_failed)?;
-        compute(broker, move || Backup::decode(&bytes)).await?.map_err(|error| {
-            ApiError::new(ErrorCode::CorruptMessage, format!("cannot read {key}: {error}"))
-        })
+        retries: Retries,
+    ) -> Result<Read, ApiError> {
+        let key = name.key();
+        let size = self.0.get(name).copied().unwrap_or_default();
+        let bytes = match retries.run(|| bucket.get(&key, 0..size)).await {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(Read::Expired),
+            Err(error) => return Err(store_failed(error)),
+        };
+        if !Backup::is_intact(&bytes) {
+            return Ok(Read::Damaged);
+        }
+        // An intact backup that cannot be decoded comes from a later release.
+        match compute(broker, move || Backup::decode(&bytes)).await? {
+            Ok(backup) => Ok(Read::Intact(backup)),
+            Err(error) => Err(ApiError::new(
+                ErrorCode::UnsupportedVersion,
+                format!("cannot read {key}: {error}"),
+            )),
+        }
     }
 
     /// Returns the own backups that are not empty, newest first.
@@ -65,6 +91,13 @@ impl Listing {
 
     pub(super) fn foreign(&self, remote: &Remote) -> Vec<&BackupName> {
         self.0.keys().filter(|name| !name.is_own(remote)).collect()
+    }
+
+    /// Returns the foreign backups that may have records which this cluster has never had.
+    pub(super) fn unrelated(&self, remote: &Remote) -> Vec<&BackupName> {
+        let mut names = self.foreign(remote);
+        names.retain(|name| name.kind != BackupKind::Empty && !is_ancestor(name, remote));
+        names
     }
 
     /// Returns whether a backup is there, and none has a later round. After a later one, this cluster must show that it is alive:
@@ -89,12 +122,13 @@ impl Listing {
     /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be trusted.
     ///
     /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`] ones, and the last consistent one of
-    /// each chain.
+    /// each chain. That one also stays until `chains_min` later chains have ended, which takes as long whatever the clock says.
     pub(super) fn expired(
         &self,
         remote: &Remote,
         date: Option<TimestampMs>,
         keep: Duration,
+        chains_min: usize,
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
         let is_young = |time: TimestampMs| {
@@ -104,10 +138,14 @@ impl Listing {
         let mut kept = BTreeSet::from_iter(own().take(1).chain(self.restorable(remote).take(1)));
         kept.extend(self.restorable(remote).take(RECENT).filter(|name| is_young(name.time)));
         let mut chains = BTreeSet::new();
-        for name in own().filter(|name| name.kind == BackupKind::Consistent) {
+        let is_usable = |name: &&BackupName| {
+            name.kind == BackupKind::Consistent && !remote.damage().has_object(name.key())
+        };
+        for name in own().filter(is_usable) {
             // A claim renews the time of a chain.
             let has_just_ended = remote.round(name.chain).is_some_and(|last| is_young(last.time));
-            let is_wanted = chains.is_empty() || (chains.len() < KEPT_MAX && has_just_ended);
+            let is_wanted =
+                chains.len() < KEPT_MAX && (chains.len() <= chains_min || has_just_ended);
             if is_wanted && chains.insert(name.chain) {
                 kept.insert(name);
             }
@@ -200,10 +238,22 @@ mod tests {
         let image = with_chains(3);
         for (rounds, date, expected) in cases {
             let (listing, keep) = (listing(rounds), Duration::from_secs(5));
-            let expired = listing.expired(image.remote(), date.map(TimestampMs), keep);
+            let expired = listing.expired(image.remote(), date.map(TimestampMs), keep, 0);
             let expired = Vec::from_iter(expired.iter().map(|name| name.round));
             assert_eq!(expired, expected, "{rounds:?} at {date:?}");
         }
+    }
+
+    #[test]
+    fn a_clock_that_is_far_ahead_does_not_expire_the_recent_chains() {
+        let listing = listing(&[(1, 10), (2, 20), (3, 29), (3, 30), (4, 40)]);
+        let expired = listing.expired(
+            with_chains(4).remote(),
+            Some(TimestampMs(i64::MAX)),
+            Duration::from_secs(5),
+            2,
+        );
+        assert_eq!(expired, [&name(3, 29), &name(1, 10)]);
     }
 
     #[test]
@@ -214,7 +264,7 @@ mod tests {
         let (listing, image) = (Listing(names.collect()), with_chains(3));
         for (date, last_expired) in [(5_000, 15), (99_000, 29)] {
             let expired =
-                listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5));
+                listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5), 0);
             assert!(expired.iter().map(|name| name.round).eq((2..=last_expired).rev()), "{date}");
         }
     }
@@ -224,6 +274,6 @@ mod tests {
         let count = KEPT_MAX as u32 + 1;
         let listing = listing(&Vec::from_iter((1..=count).map(|n| (u128::from(n), u64::from(n)))));
         let image = with_chains(count);
-        assert_eq!(listing.expired(image.remote(), None, Duration::MAX), [&name(1, 1)]);
+        assert_eq!(listing.expired(image.remote(), None, Duration::MAX, 0), [&name(1, 1)]);
     }
 }

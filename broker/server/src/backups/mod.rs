@@ -9,8 +9,9 @@
 //! | `round` | the rounds and chains, which the metadata numbers |
 //! | `attempt` | the planner's part in one backup |
 //! | `cut` | each broker's part in it |
-//! | `sweep` | finding and deleting garbage |
-//! | `gaps` | the runs that the sweep finds missing |
+//! | `sweep` | finding damage, and deleting garbage |
+//! | `needs` | the objects that backups need |
+//! | `founding` | the check that a new cluster does not replace one that should be restored |
 //! | `admin` | the requests of operators |
 //! | `state` | the state of the store, for `sapwood doctor` and the console |
 //! | `probe` | the test object of `sapwood doctor` |
@@ -19,8 +20,9 @@ pub(crate) mod admin;
 mod attempt;
 mod confirmation;
 pub(crate) mod cut;
-mod gaps;
+pub(crate) mod founding;
 mod listing;
+mod needs;
 mod planner;
 pub(crate) mod probe;
 mod round;
@@ -31,7 +33,9 @@ mod watch;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use config::BrokerConfig;
 use engine::controller::ApiError;
+use engine::metadata::backup::RetentionDefaults;
 use parking_lot::Mutex;
 use platform::{StoreError, Tasks};
 use protocol::ErrorCode;
@@ -43,7 +47,9 @@ use self::cut::Cuts;
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
-use crate::telemetry::rows::{BACKUP_AGE, FAILED_SWEEPS, FOREIGN_BACKUPS, STORE_UNCONFIRMED};
+use crate::telemetry::rows::{
+    BACKUP_AGE, DAMAGED_IN_STORE, FAILED_SWEEPS, FOREIGN_BACKUPS, STORE_UNCONFIRMED,
+};
 
 /// The number of small requests that one task sends to the store at once.
 const REQUESTS_MAX: usize = 16;
@@ -55,6 +61,8 @@ pub(crate) struct Backups {
     current_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,
+    /// The number of those that this cluster was not restored from.
+    unrelated: AtomicUsize,
     /// The number of sweeps in a row that have failed.
     failed_sweeps: AtomicUsize,
     /// Lets one request of an operator use the store at a time.
@@ -70,6 +78,11 @@ impl Broker {
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
         page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
         page.sample(&FAILED_SWEEPS, &[], self.backups.failed_sweeps.load(Ordering::Relaxed) as f64);
+        page.sample(
+            &DAMAGED_IN_STORE,
+            &[],
+            self.image().remote().damaged_partitions().len() as f64,
+        );
         let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_own());
         page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
     }
@@ -77,8 +90,8 @@ impl Broker {
 
 /// Starts the task, if the broker has a store.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    if let Some(bucket) = bucket_of(broker).cloned() {
-        tasks.restarted("the backups", broker, move |it| watch::run(it, Arc::clone(&bucket)));
+    if let Some(remote) = broker.partitions.remote.clone().filter(|_| bucket_of(broker).is_some()) {
+        tasks.restarted("the backups", broker, move |it| watch::run(it, Arc::clone(&remote)));
     }
 }
 
@@ -94,6 +107,17 @@ fn require_bucket(broker: &Broker) -> Result<&Bucket, ApiError> {
             format!("broker {} has no object store; set remote.store.url", broker.node_id);
         ApiError::new(ErrorCode::InvalidConfig, message)
     })
+}
+
+/// Returns the settings that decide what a topic without its own keeps.
+pub(crate) fn retention_defaults(config: &BrokerConfig) -> RetentionDefaults {
+    let log = &config.log;
+    RetentionDefaults {
+        ms: log.retention_ms(),
+        bytes: log.retention_bytes,
+        compacts: log.cleanup_policy.compact,
+        deletes: log.cleanup_policy.delete,
+    }
 }
 
 fn store_failed(error: StoreError) -> ApiError {

@@ -1,4 +1,4 @@
-//! The planner: the live broker with the lowest id takes the backups, lets them expire, and sweeps.
+//! The planner: the live broker with the lowest id takes the backups, lets them expire, and orders the sweeps.
 //!
 //! Two brokers may briefly both do that. It is harmless: each writes a chain of its own, and garbage stays garbage.
 
@@ -7,20 +7,23 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use engine::controller::ApiError;
-use engine::metadata::Image;
+use engine::controller::{ApiError, ReportDamage};
 use engine::metadata::backup::{Assembly, Backup, BackupKind, BackupName};
+use engine::metadata::{DamagedItem, Image};
 use futures::future::join_all;
+use platform::{Pages, Retries, Store};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 use storage::remote::TailName;
+use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use super::attempt::{Attempt, Responses};
-use super::listing::Listing;
+use super::listing::{Listing, Read};
 use super::round::{Chain, Round};
-use super::{REQUESTS_MAX, compute, store_failed, sweep};
+use super::sweep::{self, Order, Sweep};
+use super::{REQUESTS_MAX, compute, retention_defaults, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
@@ -36,16 +39,23 @@ const ATTEMPTS: usize = 3;
 /// The pause between two attempts.
 const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
+/// The longest interval between sweeps while a partition is damaged. They find the objects that an operator has put back.
+const DAMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(300);
+
 /// The state of a broker while it is the planner.
 pub(super) struct Planner {
     broker: Arc<Broker>,
     bucket: Arc<Bucket>,
-    chain: Chain,
+    /// Locked during a backup, which a sweep must not overlook.
+    chain: Arc<Mutex<Chain>>,
     written: Option<Written>,
     next_round: Instant,
     swept_at: TimestampMs,
-    /// The keys of the objects that the last sweep has yet to delete.
-    garbage: Vec<String>,
+    /// The number of the next sweep.
+    sweep_number: u64,
+    sweeps: mpsc::UnboundedSender<Order>,
+    /// Closed once the last sweep has ended. Dropping it cancels that sweep.
+    sweeping: Option<oneshot::Sender<()>>,
 }
 
 /// The last backup of this planner.
@@ -57,18 +67,27 @@ struct Written {
 }
 
 impl Planner {
-    pub(super) fn new(broker: &Arc<Broker>, bucket: &Arc<Bucket>) -> Self {
+    pub(super) fn new(
+        broker: &Arc<Broker>,
+        bucket: &Arc<Bucket>,
+        sweeps: mpsc::UnboundedSender<Order>,
+    ) -> Self {
         // The previous planner was at work until then.
         let last = broker.image().remote().last_round().map_or(broker.date(), |round| round.time);
         *broker.backups.current_at.lock() = Some(last);
         Self {
             broker: Arc::clone(broker),
             bucket: Arc::clone(bucket),
-            chain: Chain::new(broker),
+            chain: Arc::new(Mutex::new(Chain::new(broker))),
             written: None,
             next_round: Instant::now(),
             swept_at: last,
-            garbage: Vec::new(),
+            sweep_number: sweep::interval_number(
+                broker.date(),
+                broker.config().remote.sweep_interval,
+            ),
+            sweeps,
+            sweeping: None,
         }
     }
 
@@ -84,54 +103,67 @@ impl Planner {
         if !listing.allows_backup(&image) {
             return Ok(());
         }
+        let chain = Arc::clone(&self.chain);
         if !listing.has_own(image.remote()) {
-            let round = self.chain.next_round(&self.broker).await?;
+            let round = chain.lock().await.next_round(&self.broker).await?;
             return round.announce(&self.broker, &self.bucket).await;
         }
+        self.order_sweep(listing, image);
         if now >= self.next_round {
-            Box::pin(self.back_up(listing)).await?;
+            Box::pin(self.back_up(&mut *chain.lock().await, listing)).await?;
             self.next_round = now + config.remote.backup_interval;
             // The listing lacks the new backup. So the previous one stays for another round, until all brokers know the new one.
             self.expire(listing).await;
         }
-        let date = self.broker.date();
-        if self.garbage.is_empty()
-            && sweep::is_due(self.swept_at, date, config.remote.sweep_interval)
-            && listing.allows_sweep(image.remote())
-        {
-            self.swept_at = date;
-            match sweep::find_garbage(&self.broker, &self.bucket, &mut self.chain).await {
-                Ok(garbage) if garbage.is_empty() => self.note_sweep(true),
-                Ok(garbage) => self.garbage = garbage,
-                Err(error) => {
-                    warn!(error = %error.message, "the sweep has stopped, and deletes nothing");
-                    self.note_sweep(false);
-                }
-            }
-        }
-        if !self.garbage.is_empty() {
-            let objects = sweep::delete(&self.bucket, &mut self.garbage, self.next_round).await;
-            info!(objects, left = self.garbage.len(), "deleted unneeded objects from the store");
-            self.note_sweep(objects > 0);
-        }
         Ok(())
     }
 
-    fn note_sweep(&self, has_worked: bool) {
-        let failed = &self.broker.backups.failed_sweeps;
-        failed.store(
-            if has_worked { 0 } else { failed.load(Ordering::Relaxed) + 1 },
-            Ordering::Relaxed,
-        );
+    /// Begins a sweep if one is due, and the last one has ended.
+    fn order_sweep(&mut self, listing: &Listing, image: Arc<Image>) {
+        let mut interval = self.broker.config().remote.sweep_interval;
+        if !image.remote().damaged_partitions().is_empty() {
+            interval = interval.min(DAMAGE_SWEEP_INTERVAL);
+        }
+        let date = self.broker.date();
+        let is_due = sweep::interval_number(date, interval)
+            != sweep::interval_number(self.swept_at, interval);
+        if !is_due || self.sweeping.as_ref().is_some_and(|sweeping| !sweeping.is_closed()) {
+            return;
+        }
+        let sweep = Sweep {
+            listing: listing.clone(),
+            image,
+            chain: Arc::clone(&self.chain),
+            number: self.sweep_number,
+        };
+        let (sweeping, cancelled) = oneshot::channel();
+        // The receiver lives as long as this task.
+        drop(self.sweeps.send((sweep, cancelled)));
+        self.sweeping = Some(sweeping);
+        self.swept_at = date;
+        self.sweep_number += 1;
+    }
+
+    /// Returns the time after which a chain ends. Its tails must not keep deleted records much longer than backups do.
+    fn chain_duration(&self) -> Duration {
+        let config = self.broker.config();
+        let shortest = config.remote.backup_interval.saturating_mul(CHAIN_INTERVALS_MIN);
+        config.remote.backup_keep.max(shortest).min(CHAIN_DURATION)
+    }
+
+    fn must_end(&self, chain: &Chain) -> bool {
+        let image = self.broker.image();
+        let prefix = TailName::prefix(chain.id);
+        chain.began.elapsed() >= self.chain_duration()
+            // All its later backups would need the damaged tail too.
+            || image.remote().damage().objects().any(|key| key.starts_with(&prefix))
+            // Retention may now delete records early. The last backup of the chain keeps them.
+            || chain.has_clock_jumped(self.broker.date())
     }
 
     /// Takes a backup, unless the last one is still current.
-    async fn back_up(&mut self, listing: &Listing) -> Result<(), ApiError> {
-        let (broker, config) = (Arc::clone(&self.broker), self.broker.config());
-        // Tails last as long as their chain, and must not keep deleted records much longer than backups do.
-        let shortest = config.remote.backup_interval.saturating_mul(CHAIN_INTERVALS_MIN);
-        let has_ended = self.chain.began.elapsed()
-            >= config.remote.backup_keep.max(shortest).min(CHAIN_DURATION);
+    async fn back_up(&mut self, chain: &mut Chain, listing: &Listing) -> Result<(), ApiError> {
+        let broker = Arc::clone(&self.broker);
         let date = broker.date();
         let probed = Attempt::new(&broker).probe().await;
         let is_current = |last: &Written| {
@@ -140,19 +172,20 @@ impl Planner {
                 && listing.ends_with(&last.name)
                 && broker.image().differs_only_in_chains(&last.image)
         };
-        if has_ended {
-            self.chain = Chain::new(&broker);
+        if self.must_end(chain) {
+            *chain = Chain::new(&broker);
             self.written.iter_mut().for_each(|last| last.probed = None);
         } else if self.written.as_ref().is_some_and(is_current) {
             *broker.backups.current_at.lock() = Some(date);
             return Ok(());
         }
-        let (round, assembly) = self.assemble().await?;
+        let (round, assembly) = self.assemble(chain).await?;
         let (kind, flaw) = (assembly.kind(), assembly.flaw().map(str::to_owned));
         let previous = if assembly.has_gaps() { self.previous(listing).await? } else { None };
         let finish = move || assembly.finish(&previous.unwrap_or_default());
-        let backup = compute(&broker, finish).await?;
-        self.check_tails(&round, &backup).await?;
+        let mut backup = compute(&broker, finish).await?;
+        backup.defaults = Some(retention_defaults(&broker.config()));
+        self.check_tails(chain, &backup).await?;
         let name = round.write(&broker, &self.bucket, kind, backup).await?;
         self.note_outcome(listing, flaw, date);
         self.written = Some(Written { name, image: round.image, probed });
@@ -160,12 +193,12 @@ impl Planner {
     }
 
     /// Makes attempts until one is consistent, or is the last.
-    async fn assemble(&mut self) -> Result<(Round, Assembly), ApiError> {
+    async fn assemble(&self, chain: &mut Chain) -> Result<(Round, Assembly), ApiError> {
         let (broker, mut attempts) = (&self.broker, 0);
         loop {
             let mut attempt = Attempt::new(broker);
             attempt.cut().await;
-            let round = self.chain.next_round(broker).await?;
+            let round = chain.next_round(broker).await?;
             let assembly = attempt.assemble(&round).await?;
             attempts += 1;
             if assembly.flaw().is_none() || attempts == ATTEMPTS {
@@ -186,29 +219,39 @@ impl Planner {
                 .find(|name| image.cluster_id() == Some(&name.cluster_id))
         });
         let Some(name) = name else { return Ok(None) };
-        match listing.read(&self.broker, &self.bucket, name).await {
-            Err(error) if error.code == ErrorCode::CorruptMessage => Ok(None),
-            read => read.map(Some),
+        match listing.read(&self.broker, &self.bucket, name, Retries::NONE).await? {
+            Read::Intact(backup) => Ok(Some(backup)),
+            Read::Damaged | Read::Expired => Ok(None),
         }
     }
 
     /// Checks that the store has the tails of this chain. All its later backups would name a missing one too, so a new chain begins.
-    async fn check_tails(&mut self, round: &Round, backup: &Backup) -> Result<(), ApiError> {
-        let tails = Vec::from_iter(backup.tails.iter().filter(|tail| tail.chain == round.chain));
-        if tails.is_empty() {
+    async fn check_tails(&self, chain: &mut Chain, backup: &Backup) -> Result<(), ApiError> {
+        let mut missing =
+            BTreeSet::from_iter(backup.tails.iter().filter(|tail| tail.chain == chain.id));
+        if missing.is_empty() {
             return Ok(());
         }
-        let listed =
-            self.bucket.list(&TailName::prefix(round.chain)).await.map_err(store_failed)?;
-        let listed = BTreeSet::from_iter(listed.iter().filter_map(|it| TailName::parse(&it.key)));
-        let Some(missing) = tails.into_iter().find(|tail| !listed.contains(*tail)) else {
-            return Ok(());
-        };
-        self.chain = Chain::new(&self.broker);
+        let prefix = TailName::prefix(chain.id);
+        for object in Pages::new(&*self.bucket, &prefix, Retries::NONE)
+            .collect()
+            .await
+            .map_err(store_failed)?
+        {
+            if let Some(tail) =
+                TailName::parse(&object.key).filter(|tail| tail.bytes == object.bytes)
+            {
+                missing.remove(&tail);
+            }
+        }
+        let Some(first) = missing.first() else { return Ok(()) };
+        *chain = Chain::new(&self.broker);
         warn!(
-            tail = %missing.key(), broker = %missing.node,
+            tail = %first.key(), broker = %first.node,
             "the store lacks an object that a broker has written; check that all brokers use the same store, and nothing else deletes there"
         );
+        let found = missing.iter().map(|tail| DamagedItem::Object(tail.key())).collect();
+        self.broker.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await?;
         Err(ApiError::new(ErrorCode::KafkaStorageError, "a tail is missing"))
     }
 
@@ -238,7 +281,9 @@ impl Planner {
     async fn expire(&self, listing: &Listing) {
         let (date, keep) =
             (self.broker.peers.trusted_date(), self.broker.config().remote.backup_keep);
-        let expired = listing.expired(self.broker.image().remote(), date, keep);
+        let chains_min = usize::try_from(keep.as_millis() / self.chain_duration().as_millis())
+            .unwrap_or(usize::MAX);
+        let expired = listing.expired(self.broker.image().remote(), date, keep, chains_min);
         let keys = Vec::from_iter(expired.iter().take(REQUESTS_MAX).map(|name| name.key()));
         join_all(keys.iter().map(|key| self.bucket.delete(key))).await;
     }

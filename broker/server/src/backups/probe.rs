@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use platform::StoreError;
+use platform::{Pages, Retries, Store, StoreError};
 use tokio::time::timeout;
 
 use super::bucket_of;
@@ -34,9 +34,9 @@ pub(crate) async fn run(broker: &Broker) -> Vec<String> {
 }
 
 async fn try_each_request(bucket: &Bucket, key: &str, failures: &mut Vec<String>) {
-    let is_written = bucket.check_writable().is_ok()
+    let is_written = !bucket.is_read_only()
         && note(bucket.put(key, vec![Bytes::from_static(CONTENT)]).await, failures).is_some();
-    let listed = note(bucket.list(PREFIX).await, failures);
+    let listed = note(Pages::new(bucket, PREFIX, Retries::NONE).collect().await, failures);
     if !is_written {
         return;
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use engine::controller::{ApiError, BeginBackup, FeatureUpdate, UpdateFeatures};
 use engine::metadata::backup::{Backup, BackupKind, BackupName};
 use engine::metadata::{Image, REMOTE_VERSION};
+use platform::Store;
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 use tokio::time::Instant;
@@ -13,6 +14,9 @@ use uuid::Uuid;
 use super::{compute, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
+
+/// The change of the wall clock that counts as a jump.
+const CLOCK_JUMP_MS: u64 = 10 * 60_000;
 
 /// A round that the metadata has.
 #[derive(Debug)]
@@ -29,13 +33,30 @@ pub(super) struct Round {
 pub(super) struct Chain {
     pub(super) id: Uuid,
     pub(super) began: Instant,
+    /// The date at that moment.
+    date: TimestampMs,
     /// The number of its last round.
     last: Option<u64>,
 }
 
 impl Chain {
     pub(super) fn new(broker: &Broker) -> Self {
-        Self { id: broker.platform.random.uuid(), began: Instant::now(), last: None }
+        Self {
+            id: broker.platform.random.uuid(),
+            began: Instant::now(),
+            date: broker.date(),
+            last: None,
+        }
+    }
+
+    /// Returns whether the wall clock was set since it began, by more than any correction would.
+    pub(super) fn has_clock_jumped(&self, date: TimestampMs) -> bool {
+        let elapsed_ms = date.get().saturating_sub(self.date.get());
+        elapsed_ms.abs_diff(self.began.elapsed().as_millis() as i64) > CLOCK_JUMP_MS
+    }
+
+    pub(super) fn has_rounds(&self) -> bool {
+        self.last.is_some()
     }
 
     /// Commits the next round. A round of another chain ends this one, because a sweep in it may have deleted this one's tails.

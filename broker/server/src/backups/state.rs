@@ -12,15 +12,24 @@ use crate::Broker;
 const WAITING_RUNS_MAX: i64 = 2;
 
 impl Broker {
-    /// Describes this broker's store, if it has one. Blocks, but sends no request to the store.
+    /// Describes this broker's store, if it has one or needs one. Blocks, but sends no request to the store.
     pub fn describe_store(&self) -> Option<StoreState> {
-        let (bucket, config) = (bucket_of(self)?, self.config());
+        let Some(bucket) = bucket_of(self) else {
+            return self
+                .partitions
+                .leads_a_history()
+                .then(|| StoreState { is_absent: true, ..StoreState::default() });
+        };
+        let config = self.config();
         let led = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
         let lag_max = WAITING_RUNS_MAX * config.remote.object_bytes as i64;
         Some(StoreState {
-            is_read_only: bucket.check_writable().is_err(),
+            is_absent: false,
+            is_read_only: bucket.is_read_only(),
             is_confirmed: bucket.is_own(),
             foreign_backups: self.backups.foreign.load(Ordering::Relaxed) as i64,
+            unrelated_backups: self.backups.unrelated.load(Ordering::Relaxed) as i64,
+            damaged_partitions: self.image().remote().damaged_partitions().len() as i64,
             backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_own()),
             backup_interval_ms: config.remote.backup_interval.as_millis() as i64,
             local_bytes: led.iter().map(|it| it.local_bytes).sum(),

@@ -1,169 +1,292 @@
-//! The sweep: the only code that deletes runs and tails. It covers retention, purged topics and abandoned uploads.
+//! The sweep: checks that the store has all objects that are needed, and deletes the others. No other code deletes runs and tails.
 //!
-//! Its steps must keep their order:
+//! It runs beside the backups. Its steps must keep their order:
 //!
-//! 1. List the runs and the tails. The metadata comes later, so it knows every leader and chain that has written one of them.
-//! 2. List the backups, and read them. A cluster that is restored meanwhile shows up here before it needs an object.
-//! 3. Commit a round, which ends all other chains, and take that image. Stop if a backup is foreign, or another chain has had a round.
-//! 4. Delete the listed objects that neither the image, nor a backup, nor the current chain needs.
+//! 1. Read the backups. With the metadata, they tell which objects are needed.
+//! 2. List the runs and the tails, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
+//!    The others are candidates for deletion.
+//! 3. Report the damage, which is whatever is needed and has no intact object.
+//! 4. While the planner takes no backup, list the backups again, and read the new ones. A cluster that was restored meanwhile shows up
+//!    here before it needs an object.
+//! 5. Commit a round, which ends all other chains. Its image comes after step 2, so it knows every leader and chain that has written
+//!    a candidate. Stop if a backup is foreign, or another chain has had a round.
+//! 6. Delete the candidates that neither that image, nor a backup, nor the current chain needs.
 //!
 //! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
 
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use engine::controller::ApiError;
-use engine::metadata::backup::Backup;
+use engine::controller::{ApiError, ReportDamage};
+use engine::metadata::{Damage, DamagedItem, Image, SpanRange, SpanRanges};
+use futures::FutureExt;
 use futures::future::join_all;
-use platform::Object;
+use platform::{Object, Pages, Retries, Store};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use storage::remote::{RUNS_PREFIX, RunName, TAILS_PREFIX, TailName};
-use tokio::time::Instant;
+use storage::remote::{RUNS_PREFIX, TAILS_PREFIX, TailName};
+use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::time::sleep;
+use tracing::{info, warn};
 
 use super::listing::Listing;
+use super::needs::Needs;
 use super::round::{Chain, Round};
-use super::{REQUESTS_MAX, compute, gaps, store_failed};
+use super::{REQUESTS_MAX, compute, store_failed};
 use crate::Broker;
-use crate::logs::remote::bucket::Bucket;
+use crate::logs::remote::Remote;
+use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The listed objects that nothing has needed so far. Objects with other names are left out.
-#[derive(Debug, PartialEq, Eq)]
-struct Candidates {
-    runs: Vec<RunName>,
-    tails: Vec<TailName>,
+/// The most objects that one sweep deletes. They take 10 MB; later sweeps find the others.
+const CANDIDATES_MAX: usize = 100_000;
+
+/// The number of attempts at steps 4 and 5. A backup would wait for a retry within them.
+const ATTEMPTS: usize = 10;
+
+/// The pause between two of those attempts.
+const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
+
+/// The planner's order for one sweep.
+pub(super) struct Sweep {
+    pub(super) listing: Listing,
+    /// All backups that the listing lacks are taken from this image, or a later one.
+    pub(super) image: Arc<Image>,
+    /// The planner holds the lock while it takes a backup.
+    pub(super) chain: Arc<Mutex<Chain>>,
+    /// Consecutive sweeps have consecutive numbers, and so take turns at the scrub.
+    pub(super) number: u64,
 }
 
-impl Candidates {
-    fn among(objects: &[Object]) -> Self {
-        Self {
-            runs: objects.iter().filter_map(|object| RunName::parse(&object.key)).collect(),
-            tails: objects.iter().filter_map(|object| TailName::parse(&object.key)).collect(),
-        }
-    }
+/// A sweep, and a channel that its planner closes to cancel it. The sweep closes it when it has ended.
+pub(super) type Order = (Sweep, oneshot::Receiver<()>);
 
-    fn without(mut self, backup: &Backup) -> Self {
-        self.runs.retain(|run| !backup.needs_run(run));
-        self.tails.retain(|tail| !backup.needs_tail(tail));
-        self
-    }
-
-    /// Returns the keys of those that the metadata does not need either. A chain that it does not know is another cluster's.
-    fn garbage(self, Round { chain, image, .. }: &Round) -> Vec<String> {
-        let has_ended =
-            |it: &&TailName| it.chain != *chain && image.remote().round(it.chain).is_some();
-        let runs = self.runs.iter().filter(|run| !image.needs_run(run)).map(RunName::key);
-        runs.chain(self.tails.iter().filter(has_ended).map(TailName::key)).collect()
-    }
+/// The result of steps 1 and 2.
+#[derive(Debug)]
+struct Survey {
+    needs: Needs,
+    /// The needed offsets and tails for which no intact object has turned up.
+    missing_runs: SpanRanges,
+    missing_tails: BTreeSet<TailName>,
+    candidates: Vec<ObjectName>,
 }
 
-/// Returns whether a new interval has begun since `last`. Intervals count from 1970, so that restarts do not put off the sweep.
-pub(super) fn is_due(last: TimestampMs, date: TimestampMs, interval: Duration) -> bool {
-    let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX).max(1);
-    last.get() / interval_ms != date.get() / interval_ms
+/// Returns the number of whole intervals since 1970. A sweep is due when it changes, so that restarts do not put it off.
+pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
+    let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
+    date.get().unsigned_abs() / interval_ms
 }
 
-/// Returns the keys of the objects that may be deleted, and reports the runs that are missing.
-pub(super) async fn find_garbage(
+/// Carries out one sweep after the other.
+pub(super) async fn serve(
     broker: &Broker,
-    bucket: &Bucket,
-    chain: &mut Chain,
-) -> Result<Vec<String>, ApiError> {
-    let before = broker.image();
-    let mut objects = bucket.list(RUNS_PREFIX).await.map_err(store_failed)?;
-    objects.extend(bucket.list(TAILS_PREFIX).await.map_err(store_failed)?);
-    let compare = move || {
-        let listed = Candidates::among(&objects);
-        (gaps::find(before.remote(), &listed.runs), listed)
-    };
-    let (missing, mut candidates) = compute(broker, compare).await?;
-
-    let listing = Listing::fetch(bucket).await?;
-    for name in listing.backups().keys() {
-        let backup = listing.read(broker, bucket, name).await?;
-        candidates = compute(broker, move || candidates.without(&backup)).await?;
-    }
-
-    let own = chain.id;
-    let round = chain.next_round(broker).await?;
-    // That planner may have written backups since the listing.
-    if round.chain != own {
-        let message = "another broker has taken backups meanwhile";
-        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
-    }
-    if !listing.allows_sweep(round.image.remote()) {
-        let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
-        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
-    }
-    gaps::report(broker, &missing, &round.image);
-    compute(broker, move || candidates.garbage(&round)).await
-}
-
-/// Deletes objects until the deadline, and returns their number. It gives up if the store deletes none; the next sweep finds them again.
-pub(super) async fn delete(bucket: &Bucket, garbage: &mut Vec<String>, deadline: Instant) -> usize {
-    let mut deleted = 0;
-    loop {
-        let first = garbage.len().saturating_sub(REQUESTS_MAX);
-        let keys = garbage.split_off(first);
-        let results = join_all(keys.iter().map(|key| bucket.delete(key))).await;
-        let succeeded = results.iter().filter(|result| result.is_ok()).count();
-        deleted += succeeded;
-        if succeeded == 0 || garbage.is_empty() {
-            *garbage = Vec::new();
-            return deleted;
-        }
-        if Instant::now() >= deadline {
-            return deleted;
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use engine::metadata::backup::{Coverage, LogBackup};
-    use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
-    use storage::remote::{RemoteLog, RemoteUpdate, Run, Span, SpanId};
-    use uuid::Uuid;
-
-    use super::*;
-
-    fn run(number: u64, first: i64) -> RunName {
-        let run = Run {
-            span: SpanId { epoch: LeaderEpoch(0), number },
-            first: Offset(first),
-            end: Offset(first + 10),
-            last_epoch: LeaderEpoch(0),
-            youngest: TimestampMs(0),
-            bytes: 100,
+    remote: &Remote,
+    mut orders: mpsc::UnboundedReceiver<Order>,
+) {
+    while let Some((sweep, mut cancelled)) = orders.recv().await {
+        let swept = tokio::select! {
+            biased;
+            _ = &mut cancelled => continue,
+            swept = Box::pin(sweep.run(broker, remote)) => swept,
         };
-        RunName { partition: (TopicId(Uuid::from_u128(7)), PartitionIndex(0)), run }
+        let failed_sweeps = &broker.backups.failed_sweeps;
+        if let Err(error) = swept {
+            warn!(error = %error.message, "the sweep has stopped");
+            failed_sweeps.fetch_add(1, Ordering::Relaxed);
+        } else {
+            failed_sweeps.store(0, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Sweep {
+    async fn run(&self, broker: &Broker, remote: &Remote) -> Result<(), ApiError> {
+        let mut survey = self.survey(broker, remote).await?;
+        broker.partitions.report_damage(survey.findings(self.image.remote().damage())).await?;
+        if survey.candidates.is_empty() || !self.listing.allows_sweep(self.image.remote()) {
+            return Ok(());
+        }
+        let mut attempts = 1;
+        let round = loop {
+            match self.conclude(broker, remote, &mut survey.needs).await {
+                Ok(round) => break round,
+                Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
+                    attempts += 1
+                }
+                Err(error) => return Err(error),
+            }
+            sleep(ATTEMPT_PAUSE).await;
+        };
+        let garbage = compute(broker, move || survey.garbage(&round)).await?;
+        delete(&*remote.bucket, &garbage).await
     }
 
-    #[test]
-    fn a_sweep_is_due_in_each_interval_however_short_the_life_of_a_process() {
-        let due =
-            |(last, date)| is_due(TimestampMs(last), TimestampMs(date), Duration::from_secs(1));
-        let cases = [(1_000, 1_999), (1_999, 2_000), (1_000, 9_000), (9_000, 1_000)];
-        assert_eq!(cases.map(due), [false, true, true, true]);
+    /// Steps 1 and 2.
+    async fn survey(&self, broker: &Broker, remote: &Remote) -> Result<Survey, ApiError> {
+        let image = Arc::clone(&self.image);
+        let mut needs = Needs::default();
+        needs.runs = compute(broker, move || image.remote().span_ranges().collect()).await?;
+        for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
+            needs.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
+        }
+        let mut survey = Survey {
+            missing_runs: needs.runs.clone(),
+            missing_tails: needs.tails.clone(),
+            needs,
+            candidates: Vec::new(),
+        };
+        for prefix in [RUNS_PREFIX, TAILS_PREFIX] {
+            let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
+            while let Some(page) = pages.next_page().await.map_err(store_failed)? {
+                for (name, length) in compute(broker, move || parse(&page)).await? {
+                    if !survey.needs.has(&name) {
+                        survey.add_candidate(name, &self.image);
+                    } else if name.allows_length(length)
+                        && self.passes_scrub(broker, remote, name).await?
+                    {
+                        survey.note_intact(&name);
+                    }
+                }
+            }
+        }
+        Ok(survey)
     }
 
-    #[test]
-    fn a_backup_protects_its_objects_and_other_names_are_never_garbage() {
-        let RunName { partition, run: Run { span: id, .. } } = run(1, 0);
-        let span = Some((Span { id, first: Offset(0), end: Offset(30) }, id.epoch));
-        let mut remote = RemoteLog::default();
-        remote.apply(&RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(15)) });
-        let place = (partition, id.epoch);
-        let logs = vec![LogBackup::of_runs(place, Some(&remote), Offset(0), Coverage::Complete)];
-        let tail =
-            |number| TailName { chain: Uuid::nil(), node: NodeId(1), number, directory_bytes: 9 };
-        let backup = Backup { logs, tails: vec![tail(1)], ..Backup::default() };
-
-        let runs = [run(1, 0), run(1, 10), run(1, 20), run(2, 20), run(1, 30)];
-        let others = [format!("{}.bak", run(1, 0).key()), "tails/notes.txt".into()];
-        let keys =
-            runs.iter().map(RunName::key).chain([tail(1).key(), tail(2).key()]).chain(others);
-        let listed = Candidates::among(&Vec::from_iter(keys.map(|key| Object { key, bytes: 1 })));
-        let runs = vec![run(1, 0), run(2, 20), run(1, 30)];
-        assert_eq!(listed.without(&backup), Candidates { runs, tails: vec![tail(2)] });
+    /// Reads an object if it is this sweep's turn, or if it was damaged: an operator may have put it back.
+    async fn passes_scrub(
+        &self,
+        broker: &Broker,
+        remote: &Remote,
+        name: ObjectName,
+    ) -> Result<bool, ApiError> {
+        let damage = self.image.remote().damage();
+        let (was_damaged, identity) = match &name {
+            ObjectName::Run(it) => (
+                damage.runs().overlaps(SpanRange::of_run(it)),
+                (it.run.span.number, it.run.first.get()),
+            ),
+            ObjectName::Tail(it) => (damage.has_object(it.key()), (it.number, 0)),
+        };
+        let config = broker.config();
+        let turns = (config.remote.scrub_interval.as_millis()
+            / config.remote.sweep_interval.as_millis())
+        .max(1) as u64;
+        let turn = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % turns;
+        if !was_damaged && turn != self.number % turns {
+            return Ok(true);
+        }
+        let verified = Retries::MANY.run(|| remote.verify(&broker.partitions, name).boxed()).await;
+        let Integrity::Damaged(problem) = verified.map_err(store_failed)? else { return Ok(true) };
+        if !was_damaged {
+            warn!(object = %name.key(), %problem, "the scrub has found a damaged object");
+        }
+        Ok(false)
     }
+
+    /// Steps 4 and 5.
+    async fn conclude(
+        &self,
+        broker: &Broker,
+        remote: &Remote,
+        needs: &mut Needs,
+    ) -> Result<Round, ApiError> {
+        let mut chain = self.chain.lock().await;
+        if !chain.has_rounds() {
+            // Only a gap between two rounds of this chain shows that another one has had a round.
+            chain.next_round(broker).await?;
+        }
+        let listing = Listing::fetch(&*remote.bucket).await?;
+        for name in listing.backups().keys() {
+            needs.add(broker, &remote.bucket, &listing, name, Retries::NONE).await?;
+        }
+        let own = chain.id;
+        let round = chain.next_round(broker).await?;
+        // That planner may have written backups since the listing.
+        if round.chain != own {
+            let message = "another broker has taken backups meanwhile";
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        }
+        if !listing.allows_sweep(round.image.remote()) {
+            let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        }
+        Ok(round)
+    }
+}
+
+/// Returns the runs and the tails in a page, with their lengths. Objects with other names are never garbage.
+fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
+    page.iter().filter_map(|object| Some((ObjectName::parse(&object.key)?, object.bytes))).collect()
+}
+
+impl Survey {
+    fn add_candidate(&mut self, name: ObjectName, image: &Image) {
+        let is_awaited = matches!(&name, ObjectName::Run(run) if image.needs_run(run));
+        if !is_awaited && self.candidates.len() < CANDIDATES_MAX {
+            self.candidates.push(name);
+        }
+    }
+
+    fn note_intact(&mut self, name: &ObjectName) {
+        match name {
+            ObjectName::Run(run) => self.missing_runs.remove(SpanRange::of_run(run)),
+            ObjectName::Tail(tail) => _ = self.missing_tails.remove(tail),
+        }
+    }
+
+    /// Returns the differences from the damage that was known when the sweep began. Later reports of leaders stand.
+    fn findings(&self, known: &Damage) -> ReportDamage {
+        let mut report = ReportDamage::default();
+        report.found.extend(self.missing_runs.without(known.runs()).iter().map(DamagedItem::Runs));
+        report
+            .cleared
+            .extend(known.runs().without(&self.missing_runs).iter().map(DamagedItem::Runs));
+        let mut objects = BTreeSet::from_iter(self.missing_tails.iter().map(TailName::key));
+        objects.extend(self.needs.damaged.iter().map(|name| name.key()));
+        for key in known.objects() {
+            if !objects.remove(key) {
+                report.cleared.push(DamagedItem::Object(key.clone()));
+            }
+        }
+        report.found.extend(objects.into_iter().map(DamagedItem::Object));
+        report
+    }
+
+    /// Returns the candidates that nothing needs after this round.
+    fn garbage(self, round: &Round) -> Vec<ObjectName> {
+        let is_in_use = |name: &ObjectName| match name {
+            ObjectName::Run(run) => round.image.needs_run(run),
+            // A chain that the metadata does not know is another cluster's.
+            ObjectName::Tail(tail) => {
+                tail.chain == round.chain || round.image.remote().round(tail.chain).is_none()
+            }
+        };
+        let mut garbage = self.candidates;
+        garbage.retain(|name| !self.needs.has(name) && !is_in_use(name));
+        garbage
+    }
+}
+
+/// Deletes objects. It gives up if the store deletes none of a group; the next sweep finds the rest again.
+async fn delete(store: &dyn Store, garbage: &[ObjectName]) -> Result<(), ApiError> {
+    let mut objects = 0;
+    for group in garbage.chunks(REQUESTS_MAX) {
+        let keys = Vec::from_iter(group.iter().map(ObjectName::key));
+        let mut requests = Vec::new();
+        for key in &keys {
+            requests.push(Retries::MANY.run(move || store.delete(key)));
+        }
+        let mut results = join_all(requests).await;
+        let deleted = results.iter().filter(|result| result.is_ok()).count();
+        if deleted == 0 {
+            return results.swap_remove(0).map_err(store_failed);
+        }
+        objects += deleted;
+    }
+    if objects > 0 {
+        info!(objects, "deleted unneeded objects from the store");
+    }
+    Ok(())
 }

@@ -4,14 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use client::warnings::{UNCONFIRMED_ADVICE, foreign_advice};
 use engine::controller::ApiError;
+use futures::future::join;
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tracing::{debug, warn};
 
 use super::confirmation;
 use super::listing::Listing;
 use super::planner::Planner;
+use super::sweep::{self, Order};
 use crate::Broker;
+use crate::logs::remote::Remote;
 use crate::logs::remote::bucket::Bucket;
 
 /// The longest time between two listings.
@@ -20,10 +25,6 @@ const INTERVAL: Duration = Duration::from_secs(60);
 /// The delay while the bucket is unconfirmed or the planner fails. It grows by a quarter each time.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
-
-/// The end of each warning while the store has foreign backups.
-const FOREIGN_ADVICE: &str = "The store has backups of another cluster. If this is a rehearsal, set remote.store.read.only=true. Run \
-                              `sapwood cluster backups claim` only if that cluster is gone for good: it takes over those backups";
 
 struct Watch {
     broker: Arc<Broker>,
@@ -37,7 +38,13 @@ struct Watch {
 }
 
 /// Runs until it is aborted, or the controller stops.
-pub(super) async fn run(broker: Arc<Broker>, bucket: Arc<Bucket>) {
+pub(super) async fn run(broker: Arc<Broker>, remote: Arc<Remote>) {
+    let (sweeps, orders) = mpsc::unbounded_channel();
+    let watching = watch(Arc::clone(&broker), Arc::clone(&remote.bucket), sweeps);
+    join(watching, sweep::serve(&broker, &remote, orders)).await;
+}
+
+async fn watch(broker: Arc<Broker>, bucket: Arc<Bucket>, sweeps: mpsc::UnboundedSender<Order>) {
     let (mut images, me) = (broker.controller.subscribe(), broker.node_id);
     let mut watch = Watch {
         broker,
@@ -49,10 +56,10 @@ pub(super) async fn run(broker: Arc<Broker>, bucket: Arc<Bucket>) {
     };
     loop {
         let is_planner = watch.broker.image().brokers().is_planner(me);
-        if !is_planner || watch.bucket.check_writable().is_err() {
+        if !is_planner || watch.bucket.is_read_only() {
             watch.planner = None;
         } else if watch.planner.is_none() {
-            watch.planner = Some(Planner::new(&watch.broker, &watch.bucket));
+            watch.planner = Some(Planner::new(&watch.broker, &watch.bucket, sweeps.clone()));
         }
         let pause = Box::pin(watch.step()).await;
         let new_role = images.wait_for(|image| image.brokers().is_planner(me) != is_planner);
@@ -99,15 +106,13 @@ impl Watch {
         let is_overdue = self.retry == RETRY_MAX && !image.remote().is_empty();
         if !self.has_warned && (was_own || is_overdue || !listing.allows_backup(&image)) {
             self.has_warned = true;
-            let advice = match listing.foreign(image.remote()).is_empty() {
-                true => {
-                    "If the bucket has been emptied or replaced for good, run `sapwood cluster backups claim`"
-                }
-                false => FOREIGN_ADVICE,
+            let advice = if listing.foreign(image.remote()).is_empty() {
+                UNCONFIRMED_ADVICE
+            } else {
+                "it has those of another cluster. If this is a rehearsal, set remote.store.read.only=true; otherwise check remote.store.url"
             };
             warn!(
-                "the object store has no backup of this cluster, so this broker uploads nothing. Check that all brokers have the same \
-                 remote.store.url, and that a folder is mounted and shared. {advice}"
+                "the object store has no backup of this cluster, so this broker uploads nothing. Advice: {advice}"
             );
         }
     }
@@ -115,14 +120,15 @@ impl Watch {
     fn note_foreign(&mut self, listing: &Listing) {
         let foreign = listing.foreign(self.broker.image().remote());
         self.broker.backups.foreign.store(foreign.len(), Ordering::Relaxed);
+        let unrelated = listing.unrelated(self.broker.image().remote()).len();
+        self.broker.backups.unrelated.store(unrelated, Ordering::Relaxed);
         self.shared_listings = if foreign.is_empty() { 0 } else { self.shared_listings + 1 };
         // A new backup looks foreign until this broker's metadata has its round.
-        if let Some(newest) = foreign.last().filter(|_| self.shared_listings == 2) {
-            warn!(
-                backup = %newest.key(),
-                "another cluster has used the object store, so no records are deleted there. Give each cluster its own \
-                 remote.store.url. {FOREIGN_ADVICE}"
-            );
+        if let Some(newest) =
+            foreign.last().filter(|_| self.shared_listings == 2 && !self.bucket.is_read_only())
+        {
+            let advice = foreign_advice(unrelated > 0);
+            warn!(backup = %newest.key(), "another cluster has used the object store, so no records are deleted there. Advice: {advice}");
         }
     }
 }

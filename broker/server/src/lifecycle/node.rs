@@ -21,7 +21,7 @@ use super::heartbeats;
 use super::lost_replicas;
 use super::metadata_dir::MetadataDir;
 use super::parts::Parts;
-use super::quorum::{NodeIdentity, addresses, founders, join_quorum, named};
+use super::quorum::{NodeIdentity, addresses, check_founding, founders, join_quorum, named};
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
 use crate::Broker;
@@ -63,6 +63,10 @@ impl OpenedNode {
     ) -> Result<Self, StartError> {
         let config = Arc::clone(settings.broker());
         let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
+        if !metadata.has_log {
+            // Open log dirs have a journal, and a restore needs empty ones.
+            Box::pin(check_founding(&platform, &config, &metadata)).await?;
+        }
         let logs = LogDirs::open(&platform, &config, metadata.has_log)?;
         audit_writer::check(&config.audit).await.map_err(StartError::Audit)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
@@ -113,7 +117,7 @@ impl OpenedNode {
             tasks,
         } = self;
         let config = Arc::clone(settings.load().broker());
-        join_quorum(&controller, &config, metadata.initial.as_ref(), &tasks).await?;
+        join_quorum(&controller, &config, metadata.initial.as_ref(), &platform, &tasks).await?;
         let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
         controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
         let image = controller.image();

@@ -5,18 +5,21 @@ use std::sync::Arc;
 
 use config::{BrokerConfig, HostPort, InitialControllers, Voter};
 use engine::metadata::{Endpoint, KNOWN_FEATURES};
-use platform::Tasks;
+use platform::{Platform, Tasks};
 use protocol::ids::NodeId;
 use raft::{ConfiguredController, JoinOptions, Member, QuorumRole, RaftHost};
-use storage::dir::DirectoryId;
+use storage::dir::{DirectoryId, cluster_of};
 
 use super::error::StartError;
+use super::metadata_dir::MetadataDir;
+use crate::backups::founding::EarlierData;
 
 /// Makes the node a member of the quorum, and keeps requesting its configured role.
 pub(super) async fn join_quorum(
     controller: &Arc<RaftHost>,
     config: &BrokerConfig,
     initial: Option<&InitialControllers>,
+    platform: &Platform,
     tasks: &Tasks,
 ) -> Result<(), StartError> {
     let arrival = arrival(config, initial);
@@ -30,7 +33,10 @@ pub(super) async fn join_quorum(
         let fetch = async move { controller.fetch_relayed_messages(&arrival).await };
         tokio::spawn(tasks.guard("the fetching of metadata", fetch));
     }
-    controller.join_quorum(&arrival).await?;
+    let platform = platform.clone();
+    let objection =
+        async move { EarlierData::find(&platform).await.as_ref().map(EarlierData::refusal) };
+    controller.join_quorum(&arrival, Box::pin(objection)).await?;
     let controller = Arc::clone(controller);
     let maintain = async move { controller.maintain_membership(&arrival).await };
     tokio::spawn(tasks.guard("the membership in the quorum", maintain));
@@ -66,7 +72,6 @@ pub(super) fn founders(
     initial: Option<&InitialControllers>,
 ) -> BTreeMap<DirectoryId, Member> {
     let cluster = &config.cluster;
-    let is_alone = cluster.voters.is_empty() && cluster.bootstrap.is_empty();
     let (node_id, endpoints) = (cluster.node_id, identity.endpoints.clone());
     let features = KNOWN_FEATURES.to_vec();
     let me = || BTreeMap::from([(identity.directory_id, Member { node_id, endpoints, features })]);
@@ -81,9 +86,40 @@ pub(super) fn founders(
             };
             these.iter().map(member).collect()
         }
-        None if is_alone => me(),
+        None if is_alone(config) => me(),
         None => BTreeMap::new(),
     }
+}
+
+/// Returns whether the configuration names no controllers.
+fn is_alone(config: &BrokerConfig) -> bool {
+    config.cluster.voters.is_empty() && config.cluster.bootstrap.is_empty()
+}
+
+/// Refuses a node without a log that would be one of the [`founders`] of a cluster, although the store has backups.
+pub(super) async fn check_founding(
+    platform: &Platform,
+    config: &BrokerConfig,
+    metadata: &MetadataDir,
+) -> Result<(), StartError> {
+    let founders = match &metadata.initial {
+        Some(InitialControllers::Standalone) => 1,
+        Some(InitialControllers::Others) => 0,
+        Some(InitialControllers::These(these)) => these.len(),
+        None => usize::from(is_alone(config)),
+    };
+    if founders == 0 {
+        return Ok(());
+    }
+    let Some(earlier) = EarlierData::find(platform).await else { return Ok(()) };
+    // One of several controllers may have been formatted again, and finds the others running.
+    if founders > 1
+        && let EarlierData::Backups(cluster_id) = &earlier
+        && cluster_of(&platform.disk, &metadata.path).is_some_and(|id| id.as_str() == cluster_id)
+    {
+        return Ok(());
+    }
+    Err(raft::StartError::NotCreated(earlier.refusal()).into())
 }
 
 /// The identity of this node among the controllers.

@@ -65,8 +65,6 @@ pub struct HostedPartition {
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
     pub(super) probed: Mutex<(Offset, Offset)>,
-    /// True if the runs that the partition knows may be gone from the store.
-    pub(super) has_void_listing: AtomicBool,
     pub(super) enrolment: Enrolment,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
@@ -204,7 +202,6 @@ impl HostedPartition {
             upload: UploadProgress::default(),
             probed: Mutex::default(),
             has_history_warning: AtomicBool::new(false),
-            has_void_listing: AtomicBool::new(false),
             enrolment: agendas.enrol(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),

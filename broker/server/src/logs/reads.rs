@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use engine::partition::Seek;
 use engine::partition::{Fetch, PartitionRequest, Reader, RemotePlan};
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, Offset};
@@ -123,7 +124,7 @@ pub(super) fn cache_for<'a>(
     if let Some(name) = plan.names().next() {
         return Ok((&remote.cache, name));
     }
-    remote.uploads.want_listing(hosted);
+    remote.uploads.seek(hosted, Seek::Offset(plan.from));
     if plan.is_listed {
         remote.cache.note_missing(&hosted.id, &format_args!("no run has offset {}", plan.from));
     } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {

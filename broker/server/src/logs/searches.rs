@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 use protocol::batch::BatchError;
 use protocol::ids::{Offset, TimestampMs};
 use storage::log::{FoundTimestamp, TimestampSearch};
+use tokio::time::timeout;
 
 use super::Partitions;
 use super::hosted::{HostedPartition, Partition};
@@ -21,6 +22,9 @@ use crate::scheduling::work_queue::WorkQueue;
 
 /// The size of each read from a run.
 const STEP_BYTES: usize = 128 << 10;
+
+/// The time after which a search tries to do without the store.
+const STORE_WAIT: Duration = Duration::from_secs(5);
 
 /// A search in a partition that this broker leads. It waits for the store without a limit.
 pub(crate) struct Search<'a> {
@@ -45,7 +49,32 @@ type Found = Result<Option<FoundTimestamp>, ErrorCode>;
 
 impl Search<'_> {
     /// Finds the first record with at least this timestamp.
+    ///
+    /// While the store fails, a result within the local log is enough if an older record precedes it there. It is wrong only if the
+    /// history has a later timestamp than that record.
     pub(crate) async fn first_at(&self, time: TimestampMs) -> Found {
+        if !self.as_leader(Partition::has_history)? {
+            return Box::pin(self.first_in_whole_log(time)).await;
+        }
+        let mut exact = Box::pin(self.first_in_whole_log(time));
+        let failure = match timeout(STORE_WAIT, &mut exact).await {
+            Ok(Err(ErrorCode::KafkaStorageError)) => Some(ErrorCode::KafkaStorageError),
+            Ok(found) => return found,
+            Err(_) => None,
+        };
+        let (search, offsets) =
+            self.as_leader(|it| (it.log().offset_for_timestamp(time), it.offsets()))?;
+        let found = self.in_segments(search).await?;
+        if found.map_or(offsets.end, |found| found.offset) > offsets.local_start {
+            return Ok(found);
+        }
+        match failure {
+            Some(code) => Err(code),
+            None => exact.await,
+        }
+    }
+
+    async fn first_in_whole_log(&self, time: TimestampMs) -> Found {
         let mut from = Offset::ZERO;
         loop {
             let place =
@@ -66,7 +95,7 @@ impl Search<'_> {
     /// Finds the first record with the largest timestamp.
     pub(crate) async fn youngest(&self) -> Found {
         // This waits for the listing, and fails if a run is missing.
-        if let Some(found) = self.first_at(TimestampMs(i64::MAX)).await? {
+        if let Some(found) = self.first_in_whole_log(TimestampMs(i64::MAX)).await? {
             return Ok(Some(found));
         }
         let (local, bound) =
@@ -77,7 +106,7 @@ impl Search<'_> {
         // The first guess is right unless that record was deleted, or its run has no timestamps. Then the range is halved.
         let mut guess = high;
         while low <= high {
-            match self.first_at(TimestampMs(guess)).await? {
+            match self.first_in_whole_log(TimestampMs(guess)).await? {
                 Some(found) if found.timestamp.get() >= high => return Ok(Some(found)),
                 Some(found) => (best, low) = (Some(found), found.timestamp.get() + 1),
                 None => high = guess - 1,

@@ -69,6 +69,7 @@ impl Layout {
         &mut self,
         store: &dyn Store,
         source: &Source,
+        downloads: bool,
         piece_bytes: u64,
     ) -> Result<(), RestoreError> {
         let logs: BTreeMap<Key, &LogBackup> =
@@ -77,7 +78,9 @@ impl Layout {
         for task in &mut self.tasks {
             if let Some(log) = logs.get(&task.key) {
                 let slices = slices.remove(&task.key).unwrap_or_default();
-                task.plan = Plan::new(source, log, slices, task.is_compacted, piece_bytes);
+                task.is_compacted |= log.remote.is_compacted;
+                task.plan =
+                    Plan::new(source, log, slices, task.is_compacted, downloads, piece_bytes);
             }
         }
         self.tasks.sort_by_cached_key(|task| {

@@ -44,8 +44,9 @@ use self::dirs::Vacant;
 pub use self::error::RestoreError;
 use self::layout::Layout;
 use self::replica::{Replica, Site, Writer, Written};
-pub use self::source::{Source, list, superseding};
+pub use self::source::{Depth, Source, Verified, list, superseding};
 use self::transfer::{Copied, Loss, Transfer};
+use crate::backups::retention_defaults;
 use crate::logs::hosted::Key;
 
 /// The size of a GET. The memory of a restore is about 64 times as large.
@@ -67,6 +68,8 @@ pub struct Request {
     /// True if a log may lack the records of a missing or damaged object. Each node then reads the records of all partitions, because
     /// the groups' offsets depend on those ends.
     pub accepts_loss: bool,
+    /// True if all records go to the disks, so that the new cluster needs no store.
+    pub downloads: bool,
 }
 
 /// The state of a running restore.
@@ -107,6 +110,18 @@ pub async fn run(
     Box::pin(restore.run(progress)).await
 }
 
+/// Returns the first image of the new cluster, as a node with this configuration writes it.
+pub fn metadata(source: &Source, config: &BrokerConfig, request: &Request) -> Restored {
+    let mut restored = engine::restore::image(&source.name, &source.backup, &request.to);
+    if let Some(old) = source.backup.defaults {
+        restored.keep_retention(old, retention_defaults(config));
+    }
+    if request.downloads {
+        restored.leave_store();
+    }
+    restored
+}
+
 /// Returns a sentence for each loss that a restore would cause. It reads no batches, so it finds no damage in them.
 pub async fn foresee(
     store: &dyn Store,
@@ -116,7 +131,7 @@ pub async fn foresee(
 ) -> Result<Vec<String>, RestoreError> {
     let image = engine::restore::image(&source.name, &source.backup, to).image;
     let mut layout = Layout::new(config, &image, true);
-    layout.plan(store, source, PIECE_BYTES).await?;
+    layout.plan(store, source, false, PIECE_BYTES).await?;
     Ok(layout.describe_gaps())
 }
 
@@ -159,9 +174,10 @@ impl Restore<'_> {
         if !config.remote.store_read_only {
             requests::put(store, &announcement.key(), Backup::default().encode()).await?;
         }
-        let source = Source::open(store, &request.backup).await?;
-        let Restored { image, mut notes } =
-            engine::restore::image(&source.name, &source.backup, &request.to);
+        let source =
+            Box::pin(Source::open(store, &platform.workers, &request.backup, Depth::Listing))
+                .await?;
+        let Restored { image, mut notes } = metadata(&source, config, request);
         let layout = self.lay_out(store, &source, &image).await?;
 
         let metadata_dir = vacant.metadata_dir.clone();
@@ -169,7 +185,7 @@ impl Restore<'_> {
         let Tally { logs, losses, bytes } =
             self.write_logs(store, &site, (&source, &image), layout, progress).await?;
         let mut records = abandon_copies(&image, &losses);
-        records.push(fingerprint(&announcement, &losses).into());
+        records.push(fingerprint(&announcement, &source, request.downloads, &losses).into());
         let image = image.apply(&records);
         let partitions = logs.len();
         let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
@@ -178,7 +194,7 @@ impl Restore<'_> {
 
         notes.extend(source.missing);
         notes.extend(losses.into_values().flat_map(|loss| loss.gaps).map(|gap| gap.description));
-        notes.extend(source.remedies);
+        notes.extend(source.remedies.into_iter().filter(|_| !request.downloads));
         Ok(Outcome { was_restored_before: false, partitions, bytes, aborted_transactions, notes })
     }
 
@@ -227,7 +243,7 @@ impl Restore<'_> {
             }));
         }
         let mut layout = Layout::new(self.config, image, accepts_loss);
-        layout.plan(store, source, self.piece_bytes).await?;
+        layout.plan(store, source, self.request.downloads, self.piece_bytes).await?;
         if !accepts_loss && let Some(first) = layout.describe_gaps().into_iter().next() {
             return Err(RestoreError::Incomplete(first));
         }
@@ -275,7 +291,13 @@ impl Restore<'_> {
 
         let mut jobs = Vec::new();
         for replica in layout.coordinators {
-            jobs.push(coordinator_job(site, replica, (&source.backup, image), &tally.losses));
+            jobs.push(coordinator_job(
+                site,
+                replica,
+                (&source.backup, image),
+                self.request.downloads,
+                &tally.losses,
+            ));
         }
         tally.logs.extend(in_parallel(workers, jobs).await?);
         report(&tally);
@@ -288,11 +310,12 @@ fn coordinator_job(
     site: &Arc<Site>,
     replica: Replica,
     (backup, image): (&Backup, &Image),
+    downloads: bool,
     losses: &BTreeMap<Key, Loss>,
 ) -> impl FnOnce() -> Result<Written, RestoreError> + Send + use<> {
     let end_of = |key: Key| match losses.get(&key) {
         Some(loss) => Some(loss.end),
-        None => backup.log(key).map(|log| plan::local_offsets(log).end),
+        None => backup.log(key).map(|log| plan::local_offsets(log, downloads).end),
     };
     let is_its = |it: &&CoordinatorBackup| {
         it.topic == replica.id.topic && it.partition == replica.id.partition
@@ -319,9 +342,18 @@ fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
 ///
 /// An object may vanish between the restores of two nodes. Their logs would then have different markers in the same epoch, which
 /// replication does not notice.
-fn fingerprint(announcement: &BackupName, losses: &BTreeMap<Key, Loss>) -> BackupRecord {
+fn fingerprint(
+    announcement: &BackupName,
+    source: &Source,
+    downloads: bool,
+    losses: &BTreeMap<Key, Loss>,
+) -> BackupRecord {
     let mut hash = digest::Context::new(&digest::SHA256);
     hash.update(announcement.key().as_bytes());
+    hash.update(&[u8::from(downloads)]);
+    for ((topic, index), (run, _)) in &source.overhangs {
+        hash.update(format!(" {topic} {index} from {}", run.first).as_bytes());
+    }
     for ((topic, index), loss) in losses {
         hash.update(format!(" {topic} {index} {}", loss.end).as_bytes());
         for gap in &loss.gaps {

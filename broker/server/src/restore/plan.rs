@@ -21,6 +21,8 @@ use crate::logs::hosted::Key;
 pub(super) struct Extent {
     location: Location,
     offsets: Range<Offset>,
+    /// The end of all its batches. Those after `offsets` are not part of the backup.
+    object_end: Offset,
 }
 
 /// A part of an extent. It may begin and end within a batch.
@@ -29,6 +31,8 @@ pub(super) struct Piece {
     pub(super) location: Location,
     /// The offsets of the whole extent.
     pub(super) offsets: Range<Offset>,
+    /// The end of all batches of the extent.
+    pub(super) object_end: Offset,
     /// True if the extent ends with it.
     pub(super) is_last: bool,
 }
@@ -42,13 +46,13 @@ pub(super) struct Plan {
     pub(super) pieces: Vec<Piece>,
     /// The offsets whose objects are missing.
     pub(super) gaps: Vec<Range<Offset>>,
-    /// True if the log is compacted, and so continues after a gap. Any other log ends at its first gap.
+    /// True if the log is compacted or has its runs, and so continues after a gap. Any other log ends at its first gap.
     pub(super) skips_gaps: bool,
 }
 
 /// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
-pub(super) fn local_offsets(log: &LogBackup) -> Range<Offset> {
-    match needs_runs(log) {
+pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
+    match needs_runs(log, downloads) {
         true if log.tail_start == log.end => log.remote.start..log.remote.end(),
         true => log.remote.start..log.end,
         false => log.tail_start..log.end,
@@ -56,8 +60,8 @@ pub(super) fn local_offsets(log: &LogBackup) -> Range<Offset> {
 }
 
 /// Returns whether the runs belong on the disk. Clients read all other history from the store.
-fn needs_runs(log: &LogBackup) -> bool {
-    log.remote.is_compacted && !log.remote.spans.is_empty()
+fn needs_runs(log: &LogBackup, downloads: bool) -> bool {
+    (downloads || log.remote.is_compacted) && !log.remote.spans.is_empty()
 }
 
 impl Plan {
@@ -67,16 +71,20 @@ impl Plan {
         log: &LogBackup,
         mut slices: Vec<Extent>,
         is_compacted: bool,
+        downloads: bool,
         piece_bytes: u64,
     ) -> Self {
+        if let Some(&(run, end)) = source.overhangs.get(&log.partition) {
+            slices.push(Extent { offsets: run.first..end, ..Extent::of_run(log.partition, run) });
+        }
         slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
-        let (runs, mut missing) = match needs_runs(log) {
+        let (runs, mut missing) = match needs_runs(log, downloads) {
             true => (source.runs(log.partition), source.missing_runs(log)),
             false => Default::default(),
         };
         missing.extend(gaps(log.tail_start..log.end, slices.iter().map(|it| it.offsets.clone())));
-        let Range { start, mut end } = local_offsets(log);
-        let skips_gaps = is_compacted || needs_runs(log);
+        let Range { start, mut end } = local_offsets(log, downloads);
+        let skips_gaps = is_compacted || needs_runs(log, downloads);
         if !skips_gaps && let Some(first) = missing.first() {
             let lost = first.start..end;
             end = lost.start;
@@ -97,7 +105,11 @@ impl Plan {
 impl Extent {
     fn of_run(partition: Key, run: Run) -> Self {
         let key = RunName { partition, run }.key().into();
-        Self { location: Location { key, range: 0..run.bytes }, offsets: run.first..run.end }
+        Self {
+            location: Location { key, range: 0..run.bytes },
+            offsets: run.first..run.end,
+            object_end: run.end,
+        }
     }
 
     /// Returns `None` if the object, which has `size` bytes, ends too early.
@@ -105,7 +117,7 @@ impl Extent {
         let start = directory.range.end.checked_add(slice.position)?;
         let end = start.checked_add(slice.bytes).filter(|end| *end <= size)?;
         let location = Location { key: Arc::clone(&directory.key), range: start..end };
-        Some(Self { location, offsets: slice.first..slice.end })
+        Some(Self { location, offsets: slice.first..slice.end, object_end: slice.end })
     }
 
     fn pieces(&self, piece_bytes: u64) -> impl Iterator<Item = Piece> {
@@ -113,7 +125,12 @@ impl Extent {
         range.clone().step_by(piece_bytes as usize).map(move |start| {
             let end = range.end.min(start + piece_bytes);
             let location = Location { key: Arc::clone(key), range: start..end };
-            Piece { location, offsets: self.offsets.clone(), is_last: end == range.end }
+            Piece {
+                location,
+                offsets: self.offsets.clone(),
+                object_end: self.object_end,
+                is_last: end == range.end,
+            }
         })
     }
 }
@@ -126,13 +143,13 @@ pub(super) async fn find_slices(
 ) -> Result<BTreeMap<Key, Vec<Extent>>, RestoreError> {
     let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.series));
     let writers = BTreeSet::from_iter(writers.iter().map(|it| (it.chain, it.node)));
-    let mut tails = Vec::from_iter(source.tails.iter().map(|(name, size)| (*name, *size)));
-    tails.retain(|(name, _)| writers.contains(&(name.chain, name.node)));
+    let mut tails = Vec::from_iter(source.tails.iter().copied());
+    tails.retain(|name| writers.contains(&(name.chain, name.node)));
     let mut slices = BTreeMap::<Key, Vec<Extent>>::new();
     for some in tails.chunks(REQUESTS_MAX) {
         let mut requests = Vec::new();
-        for &(name, size) in some {
-            requests.push(slices_in(store, name, size, logs));
+        for &name in some {
+            requests.push(slices_in(store, name, logs));
         }
         for (partition, slice) in try_join_all(requests).await?.into_iter().flatten() {
             slices.entry(partition).or_default().push(slice);
@@ -144,7 +161,6 @@ pub(super) async fn find_slices(
 async fn slices_in(
     store: &dyn Store,
     name: TailName,
-    size: u64,
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<Vec<(Key, Extent)>, RestoreError> {
     let at = Location { key: name.key().into(), range: 0..u64::from(name.directory_bytes) };
@@ -160,7 +176,7 @@ async fn slices_in(
         if log.series != Some(series) || slice.end <= log.tail_start {
             return None;
         }
-        Some((slice.partition, Extent::of_slice(&at, size, slice)?))
+        Some((slice.partition, Extent::of_slice(&at, name.bytes, slice)?))
     };
     Ok(slices.iter().filter_map(needed).collect())
 }

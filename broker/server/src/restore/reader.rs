@@ -48,7 +48,7 @@ impl Reader {
                 Err(BatchError::Truncated { .. }) if !piece.is_last => break,
                 taken => taken.map_err(|error| error.to_string())?,
             };
-            if self.admit(&batch, &piece.offsets)? {
+            if self.admit(&batch, piece)? {
                 batches.push(batch);
             }
         }
@@ -64,7 +64,8 @@ impl Reader {
     }
 
     /// Checks a batch, and returns whether it is wanted and new. No checksum covers its offset and its epoch.
-    fn admit(&mut self, batch: &RecordBatch, extent: &Range<Offset>) -> Result<bool, String> {
+    fn admit(&mut self, batch: &RecordBatch, piece: &Piece) -> Result<bool, String> {
+        let extent = piece.offsets.start..piece.object_end;
         let header = batch.header();
         let (base, epoch) = (header.base_offset, header.partition_leader_epoch);
         let misplaced = || format!("the batch at offset {base} in epoch {epoch} is out of order");
@@ -74,7 +75,7 @@ impl Reader {
         if self.seen.replace(end).is_some_and(|seen| base < seen) {
             return Err(misplaced());
         }
-        if end <= self.end || base >= self.wanted.end {
+        if end <= self.end || base >= self.wanted.end.min(piece.offsets.end) {
             return Ok(false);
         }
         // A log may start within its first batch.

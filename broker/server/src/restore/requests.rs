@@ -2,23 +2,16 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::try_join_all;
-use platform::{Object, Store, StoreError, StoreErrorKind};
+use platform::{Retries, Store, StoreErrorKind};
 use tokio::sync::Semaphore;
-use tokio::time::sleep;
 
 use super::RestoreError;
 
 /// The number of GETs in flight.
 pub(super) const REQUESTS_MAX: usize = 16;
-
-/// The pauses between attempts double, and add up to half a minute.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const PAUSE_MAX: Duration = Duration::from_secs(5);
-const RETRIES_MAX: u32 = 11;
 
 /// A range of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,53 +26,19 @@ impl Location {
     }
 }
 
-#[derive(Default)]
-struct Backoff {
-    retries: u32,
-}
-
-impl Backoff {
-    /// Waits for the next attempt, or returns the error if there is none.
-    async fn after(&mut self, error: StoreError) -> Result<(), RestoreError> {
-        if error.kind != StoreErrorKind::Unavailable || self.retries == RETRIES_MAX {
-            return Err(error.into());
-        }
-        sleep(PAUSE_MAX.min(PAUSE_MIN * 2u32.pow(self.retries))).await;
-        self.retries += 1;
-        Ok(())
-    }
-}
-
 pub(super) async fn put(store: &dyn Store, key: &str, bytes: Bytes) -> Result<(), RestoreError> {
-    let mut backoff = Backoff::default();
-    while let Err(error) = store.put(key, vec![bytes.clone()]).await {
-        backoff.after(error).await?;
-    }
-    Ok(())
-}
-
-pub(super) async fn list(store: &dyn Store, prefix: &str) -> Result<Vec<Object>, RestoreError> {
-    let mut backoff = Backoff::default();
-    loop {
-        match store.list(prefix).await {
-            Ok(objects) => return Ok(objects),
-            Err(error) => backoff.after(error).await?,
-        }
-    }
+    Ok(Retries::MANY.run(|| store.put(key, vec![bytes.clone()])).await?)
 }
 
 /// Reads a whole range, which a listing has shown to exist.
 pub(super) async fn get(store: &dyn Store, at: &Location) -> Result<Bytes, RestoreError> {
-    let mut backoff = Backoff::default();
-    loop {
-        match store.get(&at.key, at.range.clone()).await {
-            Ok(bytes) if bytes.len() as u64 == at.bytes() => return Ok(bytes),
-            Err(error) if error.kind != StoreErrorKind::NotFound => backoff.after(error).await?,
-            _ => {
-                let what = format!("{} was deleted or changed during the restore", at.key);
-                return Err(RestoreError::Incomplete(what));
-            }
-        }
+    match Retries::MANY.run(|| store.get(&at.key, at.range.clone())).await {
+        Ok(bytes) if bytes.len() as u64 == at.bytes() => Ok(bytes),
+        Err(error) if error.kind != StoreErrorKind::NotFound => Err(error.into()),
+        _ => Err(RestoreError::Incomplete(format!(
+            "{} was deleted or changed during the restore",
+            at.key
+        ))),
     }
 }
 

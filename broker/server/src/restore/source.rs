@@ -1,22 +1,28 @@
 //! The backups in the store, and the check that one of them has all its objects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use client::untrusted::command_line;
-use engine::metadata::Image;
 use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName, LogBackup};
-use platform::{Object, Store};
-use protocol::ids::{Offset, PartitionIndex};
+use engine::metadata::{Image, SpanRange, SpanRanges};
+use futures::FutureExt;
+use futures::stream::{FuturesUnordered, StreamExt};
+use platform::{Pages, Retries, Store, StoreError, Workers};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 use storage::remote::{RUNS_PREFIX, Run, RunName, Span, TAILS_PREFIX, TailName};
 
 use super::RestoreError;
 use super::requests::{self, Location};
 use crate::logs::hosted::Key;
+use crate::logs::remote::damage::{Integrity, ObjectName};
+
+/// The number of whole objects that a verification reads at once.
+const VERIFIED_AT_ONCE: usize = 8;
 
 /// Returns all backups in the store, in ascending order.
 pub async fn list(store: &dyn Store) -> Result<Vec<BackupName>, RestoreError> {
-    let objects = requests::list(store, BACKUPS_PREFIX).await?;
+    let objects = Pages::new(store, BACKUPS_PREFIX, Retries::MANY).collect().await?;
     let mut names = Vec::from_iter(objects.iter().filter_map(|it| BackupName::parse(&it.key)));
     names.sort();
     Ok(names)
@@ -28,32 +34,170 @@ pub fn superseding<'a>(names: &'a [BackupName], cluster_id: &str) -> Option<&'a 
     names.iter().rfind(|name| name.cluster_id == cluster_id && name.kind == BackupKind::Consistent)
 }
 
-/// A backup that was read and checked.
+/// A backup that was read, and whose objects were checked.
 #[derive(Debug)]
 pub struct Source {
     /// Its name.
     pub name: BackupName,
     /// Its content.
     pub backup: Backup,
-    /// One sentence for each missing or truncated tail, and for each range of missing runs.
+    /// One sentence for each missing or damaged tail, and for each range of missing or damaged runs.
     pub missing: Vec<String>,
     /// The remedy for each partition whose consumers would wait at a missing run.
     pub remedies: Vec<String>,
-    /// Its tails that the store has, with their sizes.
-    pub(super) tails: BTreeMap<TailName, u64>,
+    /// Its tails that the store has.
+    pub(super) tails: BTreeSet<TailName>,
     /// Its runs that the store has, in ascending order.
     runs: BTreeMap<Key, Vec<Run>>,
+    /// The runs that reach beyond the backup's spans, each with the end of its span. A repair has written them later.
+    pub(super) overhangs: BTreeMap<Key, (Run, Offset)>,
+}
+
+/// The state of a verification.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Verified {
+    /// The number of objects that were read.
+    pub objects: usize,
+    /// Their size.
+    pub bytes: u64,
+    /// The size of all objects to read.
+    pub bytes_total: u64,
+}
+
+/// The objects whose content [`Source::open`] reads.
+pub enum Depth<'a> {
+    /// Only those that the backup knows as damaged. Of the others, it checks the lengths.
+    Listing,
+    /// All that the backup needs. The function gets the progress.
+    Content(&'a mut (dyn FnMut(Verified) + Send)),
+}
+
+impl std::fmt::Debug for Depth<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(if matches!(self, Self::Listing) { "Listing" } else { "Content" })
+    }
 }
 
 impl Source {
-    /// Reads a backup, and lists its objects.
-    pub async fn open(store: &dyn Store, name: &BackupName) -> Result<Self, RestoreError> {
+    /// Reads a backup, and checks its objects.
+    pub async fn open(
+        store: &dyn Store,
+        workers: &Workers,
+        name: &BackupName,
+        depth: Depth<'_>,
+    ) -> Result<Self, RestoreError> {
         let backup = read(store, name).await?;
-        let runs = needed_runs(&backup, &requests::list(store, RUNS_PREFIX).await?);
-        let (tails, missing) = needed_tails(&backup, &requests::list(store, TAILS_PREFIX).await?);
-        let source =
-            Self { name: name.clone(), backup, missing, remedies: Vec::new(), tails, runs };
-        Ok(source.with_missing_runs())
+        let image = Image::default().apply(&backup.records);
+        let mut source = Self {
+            name: name.clone(),
+            backup,
+            missing: Vec::new(),
+            remedies: Vec::new(),
+            tails: BTreeSet::new(),
+            runs: BTreeMap::new(),
+            overhangs: BTreeMap::new(),
+        };
+        source.list_objects(store).await?;
+        let damaged = match depth {
+            Depth::Content(progress) => {
+                verify(store, workers, source.objects().collect(), progress).await?
+            }
+            Depth::Listing => {
+                let known = image.remote().damage().runs();
+                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::Run(run) if known.overlaps(SpanRange::of_run(run)));
+                verify(store, workers, source.objects().filter(is_suspect).collect(), &mut |_| {})
+                    .await?
+            }
+        };
+        for name in &damaged {
+            source.forget(name);
+        }
+        source.cut_at_overhangs();
+        source.describe_missing(&image);
+        Ok(source)
+    }
+
+    /// Returns the time of its oldest run that consumers can read. That run's first records are a little older.
+    pub fn oldest_run(&self) -> Option<TimestampMs> {
+        self.runs.values().filter_map(|runs| runs.first()).map(|run| run.youngest).min()
+    }
+
+    /// Finds the objects that it needs. One with an impossible length counts as missing.
+    async fn list_objects(&mut self, store: &dyn Store) -> Result<(), RestoreError> {
+        let needed = SpanRanges::from_iter(self.backup.span_ranges());
+        for prefix in [RUNS_PREFIX, TAILS_PREFIX] {
+            let mut pages = Pages::new(store, prefix, Retries::MANY);
+            while let Some(page) = pages.next_page().await? {
+                for object in page {
+                    match ObjectName::parse(&object.key)
+                        .filter(|name| name.allows_length(object.bytes))
+                    {
+                        Some(ObjectName::Run(name))
+                            if needed.overlaps(SpanRange::of_run(&name)) =>
+                        {
+                            self.runs.entry(name.partition).or_default().push(name.run);
+                        }
+                        Some(ObjectName::Tail(name))
+                            if self.backup.tails.binary_search(&name).is_ok() =>
+                        {
+                            self.tails.insert(name);
+                        }
+                        _ => {}
+                    }
+                }
+            }
+        }
+        for runs in self.runs.values_mut() {
+            runs.sort_by_key(|run| (run.first, run.end, run.bytes));
+        }
+        Ok(())
+    }
+
+    fn objects(&self) -> impl Iterator<Item = ObjectName> {
+        let runs = self
+            .runs
+            .iter()
+            .flat_map(|(&partition, runs)| runs.iter().map(move |&run| RunName { partition, run }));
+        runs.map(ObjectName::Run).chain(self.tails.iter().copied().map(ObjectName::Tail))
+    }
+
+    fn forget(&mut self, name: &ObjectName) {
+        match name {
+            ObjectName::Run(name) => {
+                self.runs.entry(name.partition).or_default().retain(|run| *run != name.run)
+            }
+            ObjectName::Tail(name) => _ = self.tails.remove(name),
+        }
+    }
+
+    /// Handles the repairs that have joined several lost runs into one, which now reaches beyond the end of this backup's span. The
+    /// new cluster cannot count such a run, because it writes other records there. So its span ends earlier, and the rest is
+    /// downloaded like a tail.
+    fn cut_at_overhangs(&mut self) {
+        for at in 0..self.backup.logs.len() {
+            let log = &self.backup.logs[at];
+            let Some(runs) = self.runs.get_mut(&log.partition) else { continue };
+            let beyond = Vec::from_iter(runs.extract_if(.., |run| !log.remote.contains(run)));
+            let Some(gap) = self.missing_runs(log).pop().filter(|gap| gap.end == log.tail_start)
+            else {
+                continue;
+            };
+            let Some(run) =
+                beyond.into_iter().find(|run| run.first <= gap.start && gap.end < run.end)
+            else {
+                continue;
+            };
+            let before = self.runs(log.partition).iter().rfind(|run| run.end == gap.start);
+            let last_epoch = before.map_or(LeaderEpoch::NONE, |run| run.last_epoch);
+            let log = &mut self.backup.logs[at];
+            let shortened =
+                log.remote.spans.iter().map(|span| Span { end: span.end.min(gap.start), ..*span });
+            log.remote.spans =
+                shortened.filter(|span| span.end > span.first.max(log.remote.start)).collect();
+            log.remote.last_epoch = last_epoch;
+            log.tail_start = gap.start;
+            self.overhangs.insert(log.partition, (run, gap.end));
+        }
     }
 
     /// Returns the runs of a partition.
@@ -72,33 +216,68 @@ impl Source {
         log.remote.spans.iter().flat_map(of_span).collect()
     }
 
-    fn with_missing_runs(mut self) -> Self {
-        let image = Image::default().apply(&self.backup.records);
+    fn describe_missing(&mut self, image: &Image) {
+        for tail in self.backup.tails.iter().filter(|tail| !self.tails.contains(tail)) {
+            self.missing.push(format!("{} is missing or damaged", tail.key()));
+        }
         for log in &self.backup.logs {
             let ((id, index), gaps) = (log.partition, self.missing_runs(log));
-            let Some((first, last)) = gaps.first().zip(gaps.last()) else { continue };
+            let Some(first) = gaps.first() else { continue };
             let trashed = image.trash().get(id).map(|it| &it.topic);
             let topic = image.topics().by_id(id).or(trashed);
             let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
             for Range { start, end } in &gaps {
                 let (last, prefix) = (end.plus(-1), RunName::prefix(log.partition));
                 self.missing.push(format!(
-                    "the offsets {start} to {last} of {topic}-{index} are missing in {prefix}"
+                    "the offsets {start} to {last} of {topic}-{index} are missing or damaged in {prefix}"
                 ));
             }
             if log.remote.may_have_history() {
-                self.remedies.push(remedy(&topic, index, first.start..last.end));
+                self.remedies.push(remedy(&topic, index, first.clone()));
             }
         }
-        self
     }
 }
 
-/// Describes the way past the missing runs of a history, which all lie within `gaps`.
-fn remedy(topic: &str, index: PartitionIndex, gaps: Range<Offset>) -> String {
-    let Range { start, end } = gaps;
+/// Reads whole objects, and returns those that are damaged.
+async fn verify(
+    store: &dyn Store,
+    workers: &Workers,
+    objects: Vec<ObjectName>,
+    progress: &mut (dyn FnMut(Verified) + Send),
+) -> Result<Vec<ObjectName>, StoreError> {
+    let mut verified = Verified {
+        bytes_total: objects.iter().map(ObjectName::bytes).sum(),
+        ..Verified::default()
+    };
+    let mut waiting = objects.into_iter();
+    let mut reading = FuturesUnordered::new();
+    let mut damaged = Vec::new();
+    loop {
+        progress(verified);
+        for name in waiting.by_ref().take(VERIFIED_AT_ONCE - reading.len()) {
+            reading.push(async move {
+                (name, Retries::MANY.run(|| name.verify(store, workers).boxed()).await)
+            });
+        }
+        let Some((name, integrity)) = reading.next().await else { return Ok(damaged) };
+        if integrity? != Integrity::Intact {
+            damaged.push(name);
+        }
+        verified.objects += 1;
+        verified.bytes += name.bytes();
+    }
+}
+
+/// Describes the way past the first gap in a history. A trim beyond it would delete intact records; `doctor` names the next gap.
+fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
+    let Range { start, end } = gap;
     let trim = command_line("sapwood topic trim", topic, &format!("-p {index} -o {end}"));
-    let dump = command_line("sapwood topic dump", topic, &format!("-o start:{start} --file FILE"));
+    let dump = command_line(
+        "sapwood topic dump",
+        topic,
+        &format!("-p {index} -o start:{start} --file FILE"),
+    );
     format!(
         "consumers of {topic}-{index} will wait at offset {start}, until `{trim}` deletes all records before offset {end}. Save the \
          intact ones first, as in `{dump}`"
@@ -111,7 +290,7 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
     if name.kind == BackupKind::Empty {
         return Err(unreadable("it only announces a cluster, and has no data".into()));
     }
-    let objects = requests::list(store, BACKUPS_PREFIX).await?;
+    let objects = Pages::new(store, BACKUPS_PREFIX, Retries::MANY).collect().await?;
     let Some(bytes) = objects.iter().find(|it| it.key == key).map(|it| it.bytes) else {
         return Err(RestoreError::NoBackup(key));
     };
@@ -120,36 +299,6 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
     let backup = Backup::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
     backup.check().map_err(|why| unreadable(why.into()))?;
     Ok(backup)
-}
-
-/// An object that is shorter than its name says counts as missing.
-fn needed_runs(backup: &Backup, objects: &[Object]) -> BTreeMap<Key, Vec<Run>> {
-    let mut runs = BTreeMap::<Key, Vec<Run>>::new();
-    for object in objects {
-        let name = RunName::parse(&object.key);
-        if let Some(name) = name.filter(|it| backup.needs_run(it) && it.run.bytes <= object.bytes) {
-            runs.entry(name.partition).or_default().push(name.run);
-        }
-    }
-    runs.values_mut().for_each(|runs| runs.sort_by_key(|run| (run.first, run.end, run.bytes)));
-    runs
-}
-
-/// Returns the sizes of the usable tails, and a sentence for each other one.
-fn needed_tails(backup: &Backup, objects: &[Object]) -> (BTreeMap<TailName, u64>, Vec<String>) {
-    let listed = objects.iter().filter_map(|it| Some((TailName::parse(&it.key)?, it.bytes)));
-    let listed = BTreeMap::from_iter(listed);
-    let (mut tails, mut missing) = (BTreeMap::new(), Vec::new());
-    for name in &backup.tails {
-        match listed.get(name) {
-            None => missing.push(format!("{} is missing", name.key())),
-            Some(&bytes) if bytes < u64::from(name.directory_bytes) => {
-                missing.push(format!("{} is truncated", name.key()));
-            }
-            Some(&bytes) => _ = tails.insert(*name, bytes),
-        }
-    }
-    (tails, missing)
 }
 
 /// Returns the offsets of `wanted` that no part has. The parts must be sorted by their starts.

@@ -12,7 +12,7 @@ use engine::metadata::{PartitionRecord, Record, TopicRecord, TrashTopicRecord};
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use parking_lot::Mutex;
-use platform::{Clock, Object, Random, StoreError, StoreErrorKind};
+use platform::{Clock, Cursor, Object, Page, Random, StoreError, StoreErrorKind};
 use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::control::{EndTransactionMarker, Outcome as Ending};
 use protocol::ids::{
@@ -27,7 +27,7 @@ use storage::dir::{
 use storage::disk::{Disk, MemDisk};
 use storage::log::{Log, LogConfig, Opening};
 use storage::remote::{
-    RemoteLog, Run, RunName, Series, Span, SpanId, TailDirectory, TailName, TailSlice,
+    RemoteLog, Run, RunIndex, RunName, Series, Span, SpanId, TailDirectory, TailName, TailSlice,
 };
 
 use super::*;
@@ -78,13 +78,21 @@ impl Store for Memory {
         key: &'a str,
         range: Range<u64>,
     ) -> BoxFuture<'a, Result<Bytes, StoreError>> {
-        self.answer("get", |objects| objects[key].slice(range.start as usize..range.end as usize))
+        self.answer("get", |objects| {
+            objects[key].slice(range.start as usize..objects[key].len().min(range.end as usize))
+        })
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        _: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
         self.answer("list", |objects| {
             let below = objects.iter().filter(|(key, _)| key.starts_with(prefix));
-            below.map(|(key, it)| Object { key: key.clone(), bytes: it.len() as u64 }).collect()
+            let objects =
+                below.map(|(key, it)| Object { key: key.clone(), bytes: it.len() as u64 });
+            Page { objects: objects.collect(), next: None }
         })
     }
 
@@ -171,7 +179,7 @@ impl Setup {
         Self {
             store: Arc::default(),
             backup,
-            request: Request { backup: name, to, accepts_loss: false },
+            request: Request { backup: name, to, accepts_loss: false, downloads: false },
             overrides: vec!["node.id=1", "log.dirs=/a,/b", "metadata.log.dir=/metadata"],
             piece_bytes: TINY_PIECES,
         }
@@ -193,12 +201,8 @@ impl Setup {
             content.extend(bytes);
         }
         let directory = TailDirectory(directory).encode();
-        let name = TailName {
-            chain: SERIES.chain,
-            node: SERIES.node,
-            number: self.backup.tails.len() as u64,
-            directory_bytes: directory.len() as u32,
-        };
+        let parts = [directory.clone(), content.clone().into()];
+        let name = TailName::of(SERIES.chain, SERIES.node, self.backup.tails.len() as u64, &parts);
         self.backup.tails.push(name);
         self.store
             .objects
@@ -216,7 +220,8 @@ impl Setup {
             RemoteLog { start: first, spans, is_compacted, ..RemoteLog::default() };
         let run = Run { span: id, first, end, last_epoch: EPOCH, youngest: TIME, bytes };
         let name = RunName { partition: key(index), run };
-        self.store.objects.lock().insert(name.key(), content.into());
+        let index = RunIndex::build(&name, batches, Vec::new()).encode();
+        self.store.objects.lock().insert(name.key(), [&content[..], &index[..]].concat().into());
     }
 
     async fn restore(&self, disk: &MemDisk) -> Result<Outcome, RestoreError> {
@@ -532,4 +537,23 @@ async fn a_forged_backup_with_the_right_checksum_is_refused() {
         let result = setup.restore(&MemDisk::new()).await;
         assert!(matches!(result, Err(RestoreError::Unreadable { .. })), "{index}: {result:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repaired_run_that_reaches_beyond_the_backup_is_downloaded_only_up_to_its_span() {
+    let mut setup = Setup::new(&[10..12]);
+    setup.add_run(0, &plain(4..20), false);
+    let span = Span { end: Offset(10), ..setup.backup.logs[0].remote.spans[0] };
+    setup.backup.logs[0].remote.spans = [span].into();
+    setup.add_tail(&[(0, vec![transactional(10, 1), transactional(11, 1)])]);
+    let disk = MemDisk::new();
+    let outcome = setup.restore(&disk).await.expect("the repair has the records");
+    assert_eq!(
+        outcome.aborted_transactions, 1,
+        "the records from offset 10 on are those of the tail"
+    );
+    let adopted = Adopted::read(&disk.any(), Path::new("/metadata"))
+        .expect("it is readable")
+        .expect("the metadata");
+    assert_eq!(adopted.image.remote().log(key(0)), None, "the new cluster does not count that run");
 }

@@ -57,11 +57,14 @@ impl Task {
 
     fn gap(&self, offsets: Range<Offset>, why: &str) -> Gap {
         let (id, first, last) = (&self.id, offsets.start, offsets.end.plus(-1));
-        let description = match self.plan.skips_gaps {
-            true => format!(
+        let description = if !self.plan.skips_gaps {
+            format!("{id} lacks its records from offset {first} on: {why}")
+        } else if self.is_compacted {
+            format!(
                 "{id} lacks its records at the offsets {first} to {last}, so their keys may have older values: {why}"
-            ),
-            false => format!("{id} lacks its records from offset {first} on: {why}"),
+            )
+        } else {
+            format!("{id} lacks its records at the offsets {first} to {last}: {why}")
         };
         Gap { offsets, description }
     }

@@ -121,8 +121,8 @@ counted! {
     remote_cache_misses: Counter = "sapwood_remote_cache_misses_total";
     /// The memory of the cache for the object store, including loads in progress. `remote.cache.bytes` limits it.
     remote_cache_bytes: Gauge = "sapwood_remote_cache_bytes";
-    /// The times that a read or a sweep has found a run missing or damaged in the object store.
-    remote_missing_runs: Counter = "sapwood_remote_missing_runs_total";
+    /// The runs that this broker has uploaded again, because they were missing or damaged in the object store.
+    remote_repaired_runs: Counter = "sapwood_remote_repaired_runs_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
     /// Reads from disk.
@@ -272,6 +272,8 @@ observed! {
     FOREIGN_BACKUPS: Gauge [] = "sapwood_remote_foreign_backups";
     /// The number of sweeps in a row that have failed. Only the live broker with the lowest id sweeps.
     FAILED_SWEEPS: Gauge [] = "sapwood_remote_failed_sweeps";
+    /// The number of partitions in the cluster with records that no intact object in the store has.
+    DAMAGED_IN_STORE: Gauge [] = "sapwood_remote_damaged_partitions";
     /// 1 if this broker uploads nothing because it cannot read a backup of its cluster in the object store, otherwise 0.
     STORE_UNCONFIRMED: Gauge [] = "sapwood_remote_store_unconfirmed";
 

@@ -195,7 +195,7 @@ impl Export {
             Record::Acl(it) => self.acl(&it)?,
             Record::Quota(it) => it.quota.and_then(|limit| self.quota(&it.entity, it.key, limit)),
             Record::DelegationToken(it) => it.token.as_ref().map(|held| token(&it.id, held)),
-            Record::RemoteLog(_) | Record::Backup(_) => {
+            Record::RemoteLog(_) | Record::Backup(_) | Record::Damage(_) => {
                 self.warnings.insert(UPLOADS_END);
                 None
             }

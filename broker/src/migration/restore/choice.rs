@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use cli::Failure;
-use cli::output::counted;
+use cli::output::{counted, size};
+use cli::{Failure, Status};
 use engine::metadata::backup::{BackupKind, BackupName};
 use engine::restore::Destination;
 use jiff::SignedDuration;
 use protocol::ids::TimestampMs;
-use server::restore::{RestoreError, Source, foresee};
+use server::restore::{Depth, RestoreError, Source, Verified, foresee};
 
 use super::{Node, list};
 
@@ -25,6 +25,8 @@ pub(super) struct Choice {
     pub(super) clusters: Vec<Cluster>,
     /// A sentence for each loss that its restore would cause.
     pub(super) losses: Vec<String>,
+    /// The objects whose content was read, with `--verify`.
+    pub(super) verified: Option<Verified>,
 }
 
 /// A cluster in the store. One that has only announced itself, as an interrupted restore does, is none.
@@ -51,7 +53,13 @@ pub(super) struct ChoiceArgs {
 impl Choice {
     /// Returns a backup of which only the name is known.
     pub(super) fn unread(name: &BackupName) -> Self {
-        Self { name: name.clone(), source: None, clusters: Vec::new(), losses: Vec::new() }
+        Self {
+            name: name.clone(),
+            source: None,
+            clusters: Vec::new(),
+            losses: Vec::new(),
+            verified: None,
+        }
     }
 
     /// Returns a sentence for each missing object.
@@ -62,11 +70,31 @@ impl Choice {
 
 impl ChoiceArgs {
     /// Chooses and reads the backup. It never takes an older one in place of one that is damaged or incomplete.
-    pub(super) async fn choose(&self, node: &Node, to: &Destination) -> Result<Choice, Failure> {
+    pub(super) async fn choose(
+        &self,
+        node: &Node,
+        to: &Destination,
+        verifies: bool,
+    ) -> Result<Choice, Failure> {
         let clusters = clusters(list(&*node.store).await?);
         let name = self.select(&clusters, node.now())?.clone();
-        match Box::pin(inspect(node, &name, to)).await {
-            Ok((source, losses)) => Ok(Choice { name, source: Some(source), clusters, losses }),
+        let mut status = Status::default();
+        let mut verified = None;
+        let mut show = |progress: Verified| {
+            status.show(format!(
+                "verified {} of {}",
+                size(progress.bytes),
+                size(progress.bytes_total)
+            ));
+            verified = Some(progress);
+        };
+        let depth = if verifies { Depth::Content(&mut show) } else { Depth::Listing };
+        let inspected = Box::pin(inspect(node, &name, to, depth)).await;
+        status.finish();
+        match inspected {
+            Ok((source, losses)) => {
+                Ok(Choice { name, source: Some(source), clusters, losses, verified })
+            }
             Err(error @ RestoreError::Unreadable { .. }) => {
                 let advice = self.suggest_another(node, to, &clusters, &name).await?;
                 Err(unreadable(&error).advise(advice))
@@ -85,7 +113,14 @@ impl ChoiceArgs {
         if choice.missing().is_empty() && choice.losses.is_empty() {
             return Ok(());
         }
-        let other = self.suggest_another(node, to, &choice.clusters, &choice.name).await?;
+        // The search for another backup reads no content, so it would miss the same damage there.
+        let other = match choice.verified {
+            Some(_) => "check an older backup with `--verify --backup KEY` (`-o wide` lists them). If the cluster still runs, it repairs \
+                        what its disks have once it has read the objects: restart its broker with the lowest id with \
+                        remote.scrub.interval.ms=1 until its next sweep has ended"
+                .to_owned(),
+            None => self.suggest_another(node, to, &choice.clusters, &choice.name).await?,
+        };
         Err(Failure::failed("objects of the backup are missing or damaged").advise(format!(
             "put them back, or give up their records with --accept-loss. Or {other}"
         )))
@@ -103,7 +138,9 @@ impl ChoiceArgs {
         others
             .retain(|it| it.cluster_id == refused.cluster_id && *it != refused && self.allows(it));
         for name in others.into_iter().take(ATTEMPTS_MAX) {
-            match Box::pin(inspect(node, name, to)).await {
+            match Box::pin(inspect(node, name, to, Depth::Listing)).await {
+                // The first backup of a cluster is complete, and of no use.
+                Ok((source, _)) if source.backup.logs.is_empty() => {}
                 Ok((source, losses)) if source.missing.is_empty() && losses.is_empty() => {
                     let partitions = counted(source.backup.logs.len(), "partition");
                     let (age, key) = (age(name, node.now()), name.key());
@@ -186,8 +223,9 @@ async fn inspect(
     node: &Node,
     name: &BackupName,
     to: &Destination,
+    depth: Depth<'_>,
 ) -> Result<(Source, Vec<String>), RestoreError> {
-    let source = Source::open(&*node.store, name).await?;
+    let source = Source::open(&*node.store, &node.platform.workers, name, depth).await?;
     let losses = foresee(&*node.store, &node.config, &source, to).await?;
     Ok((source, losses))
 }

@@ -45,6 +45,9 @@ pub struct Restore {
     /// Only describe the backup, and print the command that restores it; with `-o wide`, list all backups
     #[arg(long)]
     dry_run: bool,
+    /// Like --dry-run, but read every object of the backup, and check its checksum; this needs no data directories
+    #[arg(long)]
+    verify: bool,
     #[command(flatten)]
     choice: ChoiceArgs,
     #[command(flatten)]
@@ -52,6 +55,9 @@ pub struct Restore {
     /// Restore a backup even if some of its objects are missing or damaged, and give up their records
     #[arg(long)]
     accept_loss: bool,
+    /// Put all records on the disks, also those of tiered topics, so that the new cluster needs no store
+    #[arg(long)]
+    download: bool,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -72,10 +78,11 @@ impl Restore {
     /// Restores the node, or only describes the backup.
     pub(crate) async fn restore(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let node = Node::open(&self.node)?;
+        let is_dry_run = self.dry_run || self.verify;
         let to = self.destination.resolve(&node)?;
         let is_alone = destination::is_alone(&node.config, &to);
         let is_pinned = self.choice.backup.is_some() && self.destination.has_id(&node.config);
-        if !(self.dry_run || is_alone || is_pinned) {
+        if !(is_dry_run || is_alone || is_pinned) {
             return Err(Failure::usage(
                 "a cluster of several nodes needs --backup and --cluster-id",
             )
@@ -83,11 +90,11 @@ impl Restore {
             .advise("--dry-run prints the command to run on each node"));
         }
         // A script may repeat the command before each start, long after the backup has expired.
-        let is_repeated = !self.dry_run && node.belongs_to(&to.cluster_id);
+        let is_repeated = !is_dry_run && node.belongs_to(&to.cluster_id);
         let is_superseded = node.superseding_backup(&to.cluster_id).await?.is_some();
         let choice = match &self.choice.backup {
             Some(name) if is_repeated || is_superseded => Choice::unread(name),
-            _ => Box::pin(self.choice.choose(&node, &to)).await?,
+            _ => Box::pin(self.choice.choose(&node, &to, self.verify)).await?,
         };
         if to.cluster_id == choice.name.cluster_id {
             return Err(Failure::usage(format!("{} is the id of the old cluster", to.cluster_id))
@@ -103,15 +110,21 @@ impl Restore {
             true => Ok(()),
             false => Box::pin(self.choice.require_complete(&node, &to, &choice)).await,
         };
-        let request = Request { backup: choice.name.clone(), to, accepts_loss: self.accept_loss };
-        let outcome = match verdict.is_ok() && !self.dry_run {
+        let request = Request {
+            backup: choice.name.clone(),
+            to,
+            accepts_loss: self.accept_loss,
+            downloads: self.download,
+        };
+        let outcome = match verdict.is_ok() && !is_dry_run {
             true => Some(node.restore(&request).await?),
             false => None,
         };
         let report = Report {
             ok: verdict.is_ok(),
             choice: &choice,
-            to: &request.to,
+            request: &request,
+            config: &node.config,
             outcome: outcome.as_ref(),
             command: self.command(&request),
             has_overrides: !self.node.settings().is_empty(),
@@ -143,6 +156,7 @@ impl Restore {
         words.extend(options.map(|(name, value)| format!("--{name} {}", shell_word(&value))));
         words.extend(self.node.lenient.then(|| "--lenient".to_owned()));
         words.extend(self.accept_loss.then(|| "--accept-loss".to_owned()));
+        words.extend(self.download.then(|| "--download".to_owned()));
         words.join(" ")
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use cli::output::{self, OutputFormat, counted, fitted, shortened, size};
+use config::BrokerConfig;
 use engine::metadata::Image;
 use engine::metadata::backup::{BackupKind, BackupName, Coverage};
-use engine::restore::{self, Destination};
 use protocol::ids::TimestampMs;
 use serde_json::{Value, json};
-use server::restore::{Outcome, Source};
+use server::restore::{self, Outcome, Request, Source};
 
 use super::choice::{Choice, Cluster, age, age_ms};
 use super::destination::broker_list;
@@ -20,6 +20,8 @@ const OLD_MS: i64 = 5 * 60_000;
 /// The age from which retention may take a noticeable part of a backup.
 const STALE_MS: i64 = 2 * 3_600_000;
 
+const DAY_MS: i64 = 24 * 3_600_000;
+
 /// The width of the labels.
 const INDENT: usize = 12;
 
@@ -28,7 +30,8 @@ pub(super) struct Report<'a> {
     /// True if the backup can be restored.
     pub(super) ok: bool,
     pub(super) choice: &'a Choice,
-    pub(super) to: &'a Destination,
+    pub(super) request: &'a Request,
+    pub(super) config: &'a BrokerConfig,
     /// `None` unless this was a real run.
     pub(super) outcome: Option<&'a Outcome>,
     /// The command to run on each node.
@@ -45,6 +48,10 @@ pub(super) struct Report<'a> {
 struct Content {
     topics: usize,
     partitions: usize,
+    /// The number of offsets. Markers and compaction make the records fewer.
+    records: u64,
+    /// The time from its oldest run to the backup.
+    span_ms: Option<i64>,
     behind: Vec<String>,
     without_backup: BTreeSet<String>,
     notes: Vec<String>,
@@ -58,7 +65,8 @@ impl Report<'_> {
         out: &mut (dyn Write + Send),
     ) -> io::Result<()> {
         let source = self.choice.source.as_ref();
-        let mut content = source.map(|source| Content::of(source, self.to)).unwrap_or_default();
+        let mut content =
+            source.map(|source| Content::of(source, self.config, self.request)).unwrap_or_default();
         // The notes of a real run include those about the metadata, and the missing objects.
         if let Some(outcome) = self.outcome {
             let missing = BTreeSet::from_iter(self.choice.missing());
@@ -71,7 +79,7 @@ impl Report<'_> {
             OutputFormat::Json => output::json(out, &self.to_json(&content)),
             OutputFormat::Yaml => output::yaml(out, &self.to_json(&content)),
             _ if self.was_restored_before() => {
-                let id = &self.to.cluster_id;
+                let id = &self.request.to.cluster_id;
                 let advice = "If it was started without a restore, and partitions have no leader: stop it, empty its directories, run \
                               this command again, start it, and run `sapwood topic elect --unclean`.";
                 writeln!(
@@ -111,12 +119,16 @@ impl Report<'_> {
             "is_consistent": name.kind == BackupKind::Consistent,
             "topics": content.topics,
             "partitions": content.partitions,
+            "records": content.records,
+            "span_ms": content.span_ms,
+            "verified_objects": self.choice.verified.map(|verified| verified.objects),
+            "verified_bytes": self.choice.verified.map(|verified| verified.bytes),
             "behind": content.behind,
             "without_backup": content.without_backup,
             "missing": self.choice.missing(),
             "notes": content.notes,
-            "cluster_id": self.to.cluster_id,
-            "brokers": broker_list(self.to),
+            "cluster_id": self.request.to.cluster_id,
+            "brokers": broker_list(&self.request.to),
             "command": self.command,
             "local_partitions": self.outcome.map(|outcome| outcome.partitions),
             "local_bytes": self.outcome.map(|outcome| outcome.bytes),
@@ -167,7 +179,18 @@ impl Report<'_> {
         if self.choice.source.is_some() {
             let (topics, partitions) =
                 (counted(content.topics, "topic"), counted(content.partitions, "partition"));
-            line(out, "content", &format!("{topics}, {partitions}"))?;
+            let records = counted(usize::try_from(content.records).unwrap_or(usize::MAX), "record");
+            let days = content.span_ms.map(|ms| (ms / DAY_MS) as usize).filter(|days| *days > 0);
+            let days =
+                days.map(|days| format!(" from {}", counted(days, "day"))).unwrap_or_default();
+            line(out, "content", &format!("{topics}, {partitions}, up to {records}{days}"))?;
+        }
+        if let Some(verified) = self.choice.verified {
+            line(
+                out,
+                "verified",
+                &format!("read {} ({})", counted(verified.objects, "object"), size(verified.bytes)),
+            )?;
         }
         if !content.behind.is_empty() {
             let names = brief(content.behind.clone()).join(", ");
@@ -182,12 +205,12 @@ impl Report<'_> {
             line(out, "missing", &sentence)?;
         }
         content.notes.iter().try_for_each(|note| line(out, "note", note))?;
-        let (id, brokers) = (&self.to.cluster_id, broker_list(self.to));
+        let (id, brokers) = (&self.request.to.cluster_id, broker_list(&self.request.to));
         line(out, "new cluster", &format!("{id}, brokers {brokers}"))?;
         let Some(outcome) = self.outcome else { return Ok(()) };
         let (replicas, bytes) = (counted(outcome.partitions, "replica"), size(outcome.bytes));
         let aborted = counted(outcome.aborted_transactions, "open transaction");
-        line(out, "here", &format!("{replicas} ({bytes}), {aborted} aborted"))
+        line(out, "here", &format!("{replicas}, {bytes} downloaded, {aborted} aborted"))
     }
 
     fn print_next_steps(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
@@ -207,7 +230,9 @@ impl Report<'_> {
             (false, false) => "Then start the nodes.",
         };
         let then = if self.is_rehearsal {
-            "This is a rehearsal: keep remote.store.read.only=true, and delete the data afterwards."
+            "This is a rehearsal: keep remote.store.read.only=true, and delete the data afterwards. It takes no records."
+        } else if self.request.downloads {
+            "It needs no store: remove remote.store.url before you start it. Delete the bucket only after you have checked the topics."
         } else {
             "Once the old cluster is gone for good, run `sapwood cluster backups claim`. Until then, no records are deleted from the store."
         };
@@ -216,16 +241,22 @@ impl Report<'_> {
 }
 
 impl Content {
-    fn of(source: &Source, to: &Destination) -> Self {
+    fn of(source: &Source, config: &BrokerConfig, request: &Request) -> Self {
         let image = Image::default().apply(&source.backup.records);
-        let notes = restore::image(&source.name, &source.backup, to).notes;
-        let (mut topics, mut content) = (BTreeSet::new(), Self { notes, ..Self::default() });
+        let notes = restore::metadata(source, config, request).notes;
+        let span_ms = source
+            .oldest_run()
+            .map(|oldest| source.name.time.get().saturating_sub(oldest.get()).max(0));
+        let (mut topics, mut content) =
+            (BTreeSet::new(), Self { notes, span_ms, ..Self::default() });
         for log in &source.backup.logs {
             let (id, index) = log.partition;
             // The others are in the trash.
             let Some(topic) = image.topics().by_id(id) else { continue };
             topics.insert(id);
             content.partitions += 1;
+            content.records =
+                content.records.saturating_add(log.end.get().abs_diff(log.remote.start.get()));
             match log.coverage {
                 Coverage::Complete => {}
                 Coverage::Behind => content.behind.push(format!("{}-{index}", topic.name)),

@@ -7,7 +7,7 @@ use std::thread::available_parallelism;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use platform::{Object, Store, StoreError, StoreErrorKind};
+use platform::{Cursor, Page, Store, StoreError, StoreErrorKind};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
 
@@ -74,8 +74,13 @@ impl Store for Detached {
         self.run(key, |store, key| async move { store.get(&key, range).await })
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
-        self.run(prefix, |store, prefix| async move { store.list(&prefix).await })
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        from: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
+        let from = from.clone();
+        self.run(prefix, |store, prefix| async move { store.list(&prefix, &from).await })
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {

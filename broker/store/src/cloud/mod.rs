@@ -12,11 +12,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::BrokerConfig;
+use futures::FutureExt;
 use futures::future::BoxFuture;
-use futures::{FutureExt, TryStreamExt};
+use object_store::list::PaginatedListOptions;
 use object_store::path::Path;
 use object_store::{ObjectStoreExt, PutPayload};
-use platform::{Object, Store, StoreError, StoreErrorKind, Workers};
+use platform::{Cursor, Object, Page, Store, StoreError, StoreErrorKind, Workers};
 use reqwest::StatusCode;
 
 pub(crate) use self::detached::Detached;
@@ -73,17 +74,26 @@ impl Cloud {
         })
     }
 
-    async fn objects_below(&self, path: Path) -> Result<Vec<Object>, Failure> {
-        let failed = |error: object_store::Error| self.diagnose(Operation::List, &error);
-        let mut listing = self.service.objects().list(Some(&path));
+    async fn page_below(&self, path: Path, from: &Cursor) -> Result<Page, Failure> {
+        let mut options = PaginatedListOptions::default();
+        match from {
+            Cursor::Start => {}
+            Cursor::After(key) => options.offset = Some(self.path_of(key)?.to_string()),
+            Cursor::Token(token) => options.page_token = Some(token.clone()),
+        }
+        let prefix = format!("{path}/");
+        let listed = within(0, self.service.pages().list_paginated(Some(&prefix), options)).await?;
+        let listed = listed.map_err(|error| self.diagnose(Operation::List, &error))?;
         let mut objects = Vec::new();
-        while let Some(entry) = within(0, listing.try_next()).await?.map_err(failed)? {
+        for entry in listed.result.objects {
             if let Some(parts) = entry.location.prefix_match(&self.url.prefix) {
                 let key = parts.collect::<Path>().to_string();
                 objects.push(Object { key, bytes: entry.size });
             }
         }
-        Ok(objects)
+        // Some servers end a listing with an empty token.
+        let token = listed.page_token.filter(|token| !token.is_empty());
+        Ok(Page { objects, next: token.map(Cursor::Token) })
     }
 
     async fn remove(&self, path: Path) -> Result<(), Failure> {
@@ -140,8 +150,12 @@ impl Store for Cloud {
         Box::pin(self.attempt(Operation::Get, key, move |path| self.read(path, range)))
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
-        Box::pin(self.attempt(Operation::List, prefix, move |path| self.objects_below(path)))
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        from: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
+        Box::pin(self.attempt(Operation::List, prefix, move |path| self.page_below(path, from)))
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {

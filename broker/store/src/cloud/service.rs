@@ -12,6 +12,7 @@ use md5::{Digest, Md5};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, Checksum};
 use object_store::azure::{AzureAccessKey, AzureConfigKey, MicrosoftAzure, MicrosoftAzureBuilder};
 use object_store::gcp::{GoogleCloudStorage, GoogleCloudStorageBuilder};
+use object_store::list::PaginatedListStore;
 use object_store::{
     HeaderMap, HeaderValue, ObjectStore, PutOptions, PutPayload, RetryConfig,
     StaticCredentialProvider,
@@ -125,6 +126,14 @@ impl Service {
     }
 
     pub(super) fn objects(&self) -> &dyn ObjectStore {
+        match self {
+            Self::S3(client) => client,
+            Self::Google { client, .. } => client,
+            Self::Azure { client, .. } => client,
+        }
+    }
+
+    pub(super) fn pages(&self) -> &dyn PaginatedListStore {
         match self {
             Self::S3(client) => client,
             Self::Google { client, .. } => client,

@@ -13,7 +13,7 @@ use std::{fmt, io};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use platform::{Object, Store, StoreError};
+use platform::{Cursor, Page, Store, StoreError};
 
 use self::threads::Threads;
 use self::tree::Tree;
@@ -24,6 +24,9 @@ const THREADS_MAX: usize = 16;
 
 /// The time limit for an operation, including its wait for a thread.
 const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The size of a page of a listing. Each page reads all names in its directories, so it is larger than a cloud's.
+const PAGE_OBJECTS: usize = 10_000;
 
 /// The prefix of the backups. The first backup precedes all other objects, and one always remains.
 const BACKUPS_PREFIX: &str = "backups/";
@@ -91,18 +94,31 @@ impl Store for Folder {
         })
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
-        let listed = self.attempt(Operation::List, prefix, |tree, prefix| {
-            let objects = tree.list(prefix, usize::MAX)?;
-            check_mounted(tree, prefix)?;
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        from: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
+        let after = match from {
+            Cursor::Start => None,
+            Cursor::After(key) | Cursor::Token(key) => Some(key.clone()),
+        };
+        let listed = self.attempt(Operation::List, prefix, move |tree, prefix| {
+            let objects = tree.list(prefix, after.as_deref(), PAGE_OBJECTS)?;
+            // A folder that has objects is mounted. A new cluster must see them, even without a backup.
+            if objects.is_empty() {
+                check_mounted(tree, prefix)?;
+            }
             Ok(objects)
         });
         Box::pin(async move {
             let objects = listed.await?;
-            if prefix == BACKUPS_PREFIX {
+            if prefix == BACKUPS_PREFIX && *from == Cursor::Start {
                 self.had_backups.store(!objects.is_empty(), Ordering::Relaxed);
             }
-            Ok(objects)
+            let last = objects.get(PAGE_OBJECTS - 1);
+            let next = last.map(|object| Cursor::Token(object.key.clone()));
+            Ok(Page { objects, next })
         })
     }
 
@@ -126,7 +142,7 @@ fn check_mounted(tree: &Tree, key: &str) -> Result<(), Failure> {
 }
 
 fn require_backup(tree: &Tree) -> Result<(), Failure> {
-    if !tree.list(BACKUPS_PREFIX, 1)?.is_empty() {
+    if !tree.list(BACKUPS_PREFIX, None, 1)?.is_empty() {
         return Ok(());
     }
     Err(Failure::refused(

@@ -3,6 +3,7 @@
 //! Several brokers change the tree at once, without locks. That works because a directory can be
 //! removed only while it is empty, and a write keeps a file in its directory from start to end.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind, Write};
 use std::ops::Range;
@@ -69,35 +70,73 @@ impl Tree {
         Ok(Some(bytes.into()))
     }
 
-    /// Lists up to `limit` objects below a prefix, and removes the abandoned files that it meets.
-    pub(super) fn list(&self, prefix: &str, limit: usize) -> io::Result<Vec<Object>> {
+    /// Lists up to `limit` objects below a prefix, sorted by the names in their paths. With `after`, it begins after that key.
+    pub(super) fn list(
+        &self,
+        prefix: &str,
+        after: Option<&str>,
+        limit: usize,
+    ) -> io::Result<Vec<Object>> {
         let mut objects = Vec::new();
-        let mut unvisited = vec![prefix.trim_end_matches('/').to_owned()];
-        while let Some(dir) = unvisited.pop() {
-            let Some(entries) = if_present(fs::read_dir(self.path_of(&dir)?))? else { continue };
-            for entry in entries {
-                let entry = entry?;
-                let Ok(name) = entry.file_name().into_string() else { continue };
-                let Some(metadata) = if_present(fs::metadata(entry.path()))? else { continue };
-                if name.starts_with(TEMPORARY_PREFIX) && is_stale(&metadata) && !self.is_read_only {
-                    // The listing is right even if the file stays.
-                    let _ = self.remove_file(&entry.path());
-                }
-                if name.starts_with('.') {
-                    continue;
-                }
+        self.list_dir(prefix.trim_end_matches('/'), after, limit, &mut objects)?;
+        Ok(objects)
+    }
+
+    fn list_dir(
+        &self,
+        dir: &str,
+        after: Option<&str>,
+        limit: usize,
+        objects: &mut Vec<Object>,
+    ) -> io::Result<()> {
+        // If `after` lies in this directory, the entries before the one that leads to it are done.
+        let below = after.and_then(|key| key.strip_prefix(dir)?.strip_prefix('/'));
+        let mut first =
+            below.and_then(|rest| rest.split('/').next()).unwrap_or_default().to_owned();
+        loop {
+            let names = self.first_names(dir, &first, limit)?;
+            for name in &names {
                 let key = format!("{dir}/{name}");
+                let Some(metadata) = if_present(fs::metadata(self.path_of(&key)?))? else {
+                    continue;
+                };
                 if metadata.is_dir() {
-                    unvisited.push(key);
-                } else {
+                    self.list_dir(&key, after, limit, objects)?;
+                } else if after != Some(&key) {
                     objects.push(Object { key, bytes: metadata.len() });
                 }
                 if objects.len() == limit {
-                    return Ok(objects);
+                    return Ok(());
                 }
             }
+            let Some(last) = names.last().filter(|_| names.len() == limit) else { return Ok(()) };
+            // No name lies between these two.
+            first = format!("{last}\0");
         }
-        Ok(objects)
+    }
+
+    /// Returns the `limit` lowest names in a directory, from `first` on. Removes the abandoned files that it meets.
+    fn first_names(&self, dir: &str, first: &str, limit: usize) -> io::Result<BTreeSet<String>> {
+        let mut names = BTreeSet::new();
+        let Some(entries) = if_present(fs::read_dir(self.path_of(dir)?))? else { return Ok(names) };
+        for entry in entries {
+            let entry = entry?;
+            let Ok(name) = entry.file_name().into_string() else { continue };
+            if name.starts_with(TEMPORARY_PREFIX)
+                && !self.is_read_only
+                && entry.metadata().is_ok_and(|it| is_stale(&it))
+            {
+                // The listing is right even if the file stays.
+                let _ = self.remove_file(&entry.path());
+            }
+            if !name.starts_with('.') && name.as_str() >= first {
+                names.insert(name);
+            }
+            if names.len() > limit {
+                names.pop_last();
+            }
+        }
+        Ok(names)
     }
 
     /// Removes an object, if it exists.

@@ -10,7 +10,9 @@ mod damage;
 mod full;
 mod handovers;
 mod histories;
+mod large_store;
 mod losses;
+mod objects;
 mod queues;
 mod registry;
 mod shipper;
@@ -60,6 +62,10 @@ pub enum PartialFailure {
     Handovers,
     /// Some links between the nodes fail, while clients reach all of them.
     Cuts,
+    /// The store loses, empties and corrupts objects.
+    DamagedObjects,
+    /// The store has 1.2 million objects, is far away, and fails now and then.
+    LargeStore,
 }
 
 impl PartialFailure {
@@ -80,13 +86,19 @@ impl PartialFailure {
             Self::Queues => queues::CASES,
             Self::Handovers => handovers::CASES,
             Self::Cuts => cuts::CASES,
+            Self::DamagedObjects => objects::CASES,
+            Self::LargeStore => 1,
         };
         cases as u64
     }
 
     /// Returns the time limit of a run.
     fn timeout(self) -> Duration {
-        Duration::from_secs(if self == Self::Tiers { 7_200 } else { 1_200 })
+        Duration::from_secs(if matches!(self, Self::Tiers | Self::LargeStore) {
+            7_200
+        } else {
+            1_200
+        })
     }
 
     fn promise(self) -> &'static str {
@@ -98,6 +110,10 @@ impl PartialFailure {
             Self::Queues => "a queue hands out work as its guide promises",
             Self::Handovers => "a planned change of leader loses and doubles nothing",
             Self::Cuts => "a cut keeps no client from a working leader, and costs few records",
+            Self::DamagedObjects => {
+                "a backup that is shown as good restores, and no record is lost while it has an intact copy"
+            }
+            Self::LargeStore => "the size of the store delays neither backups nor readers",
             Self::FullDisks => "full disks drain and recover",
             Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
@@ -125,6 +141,8 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Queues => Box::pin(queues::run(&mut stage, case)).await,
             PartialFailure::Handovers => Box::pin(handovers::run(&mut stage, case)).await,
             PartialFailure::Cuts => Box::pin(cuts::run(&mut stage, case)).await,
+            PartialFailure::DamagedObjects => Box::pin(objects::run(&mut stage, case)).await,
+            PartialFailure::LargeStore => Box::pin(large_store::run(&mut stage)).await,
             PartialFailure::TieredFeatures => {
                 Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
             }

@@ -185,11 +185,10 @@ impl<'a> Scene<'a> {
         let (key, content) = runs.into_iter().next().context("no run")?;
         self.stage.world.bucket.apply(|objects| objects.remove(&key));
         sleep(PATIENCE).await;
-        self.set("local.retention.ms", "1").await?;
-        sleep(PROMPTLY).await;
-        ensure!(!self.has_offloaded(), "the last copy of a run's records leaves the disk");
-        self.stage.world.bucket.apply(|objects| objects.insert(key, content));
-        self.offload_all().await
+        self.offload_all().await?;
+        let is_repaired = self.stage.world.bucket.objects("runs/").contains(&(key, content));
+        ensure!(is_repaired, "the last copy of a run's records leaves the disk");
+        Ok(())
     }
 
     async fn budget(&mut self) -> Result<()> {
@@ -214,11 +213,18 @@ impl<'a> Scene<'a> {
         self.until("another broker leads", is_replaced).await?;
         // The new leader lists its runs meanwhile.
         sleep(PROMPTLY).await;
-        self.request_offload(old.leader_epoch).await?;
+        self.request_offload_twice(old.leader_epoch).await?;
         ensure!(!self.has_offloaded(), "a request of an earlier epoch offloads records");
-        self.request_offload(self.stage.partition(&self.of).leader_epoch).await?;
+        self.request_offload_twice(self.stage.partition(&self.of).leader_epoch).await?;
         ensure!(self.has_offloaded(), "a current request offloads nothing");
         Ok(())
+    }
+
+    /// The first request only makes the leader confirm its runs.
+    async fn request_offload_twice(&self, epoch: LeaderEpoch) -> Result<()> {
+        self.request_offload(epoch).await?;
+        sleep(PROMPTLY).await;
+        self.request_offload(epoch).await
     }
 
     async fn unmounted(&mut self) -> Result<()> {

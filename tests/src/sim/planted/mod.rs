@@ -51,6 +51,8 @@ pub enum By {
     Handovers,
     /// Cuts between the nodes.
     Cuts,
+    /// A store that loses, empties and corrupts objects.
+    DamagedObjects,
 }
 
 /// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
@@ -101,6 +103,7 @@ pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
         queues::FAULTS_OF_RULES,
         cluster::FAULTS_OF_REASSIGNMENTS,
         leadership::FAULTS,
+        tiers::FAULTS_OF_DAMAGE,
     ]
     .into_iter()
     .flatten()

@@ -21,8 +21,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a leader removes local records whose runs are not committed",
         by: By::Tiers,
         file: "broker/engine/src/partition/deletion.rs",
-        place: "«tier.covered_from(local_start)»",
-        wrong: "tier.reach().max(local_start)",
+        place: "self.local_start_within(wanted, «covered.min(confirmed)»)",
+        wrong: "self.tier().map_or(local_start, |tier| tier.reach())",
     },
     Planted {
         fault: "the sweep takes runs that the current leader may still commit",
@@ -146,10 +146,8 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "the sweep lists the backups before the runs",
         by: By::Backups,
         file: "broker/server/src/backups/sweep.rs",
-        place: "let listing = «Listing::fetch(bucket).await?»;",
-        wrong: "let listing = Listing::fetch(bucket).await?; \
-                candidates = Candidates::among(&bucket.list(RUNS_PREFIX).await.map_err(store_failed)?); \
-                listing",
+        place: "let listing = «Listing::fetch(&*remote.bucket).await?»;",
+        wrong: "self.listing.clone()",
     },
     Planted {
         fault: "a restore checks its backup before its announcement has arrived",
@@ -158,5 +156,79 @@ pub(super) const FAULTS: &[Planted] = &[
         place: "«requests::put(store, &announcement.key(), Backup::default().encode()).await?»;",
         wrong: "let (store, key) = (platform.store.clone().ok_or(RestoreError::NoStore)?, announcement.key()); \
                 tokio::spawn(async move { store.put(&key, vec![Backup::default().encode()]).await });",
+    },
+];
+
+/// The faults of docs/decisions/damaged-objects.md.
+pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
+    Planted {
+        fault: "records leave the disk before their run is read back (was a real bug)",
+        by: By::DamagedObjects,
+        file: "broker/server/src/logs/remote/upload/offloads.rs",
+        place: "partition.offload(reason, circumstances, «confirmed»)",
+        wrong: "Offset(i64::MAX)",
+    },
+    Planted {
+        fault: "the check of a run ignores its batches",
+        by: By::DamagedObjects,
+        file: "storage/src/remote/run_index.rs",
+        place: "batches_crc != «crc32fast::hash(batches)»",
+        wrong: "Self::decode(name, index)?.batches_crc",
+    },
+    Planted {
+        fault: "a leader repairs nothing (was a real bug)",
+        by: By::DamagedObjects,
+        file: "broker/server/src/logs/remote/upload/repairs.rs",
+        place: "for key in «image.remote().damaged_partitions()»",
+        wrong: "Vec::new()",
+    },
+    Planted {
+        fault: "a damaged copy of a compacted log stays",
+        by: By::DamagedObjects,
+        file: "broker/server/src/logs/remote/upload/repairs.rs",
+        place: "«partition.replace_runs()»;",
+        wrong: "",
+    },
+    Planted {
+        fault: "the sweep reads no object",
+        by: By::DamagedObjects,
+        file: "broker/server/src/backups/sweep.rs",
+        place: "if «!was_damaged && turn != self.number % turns» {",
+        wrong: "!was_damaged",
+    },
+    Planted {
+        fault: "the sweep does not check the objects of older backups",
+        by: By::DamagedObjects,
+        file: "broker/server/src/backups/sweep.rs",
+        place: "missing_tails: «needs.tails.clone()»",
+        wrong: "BTreeSet::new()",
+    },
+    Planted {
+        fault: "damage never ends",
+        by: By::DamagedObjects,
+        file: "broker/server/src/backups/sweep.rs",
+        place: "«known.runs().without(&self.missing_runs)»",
+        wrong: "SpanRanges::default()",
+    },
+    Planted {
+        fault: "a backup without its runs is shown as good (was a real bug)",
+        by: By::DamagedObjects,
+        file: "broker/engine/src/metadata/damage.rs",
+        place: "any(|needed| «self.runs.overlaps(needed)»)",
+        wrong: "false",
+    },
+    Planted {
+        fault: "a chain goes on after one of its tails is corrupted",
+        by: By::DamagedObjects,
+        file: "broker/server/src/backups/planner.rs",
+        place: "any(|key| «key.starts_with(&prefix)»)",
+        wrong: "false",
+    },
+    Planted {
+        fault: "a listing ends at its first page",
+        by: By::DamagedObjects,
+        file: "broker/platform/src/store.rs",
+        place: "self.next = «page.next»;",
+        wrong: "None",
     },
 ];

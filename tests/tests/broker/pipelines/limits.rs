@@ -25,7 +25,7 @@ async fn the_time_of_a_file_makes_no_record_expire() {
     segment.set_modified(SystemTime::UNIX_EPOCH + long_ago).expect("it is backdated");
     pipeline.0.restart().expect("it starts again");
     for topic in ["fresh", "old"] {
-        pipeline.run(&format!("topic alter {topic} -c retention.ms=2d"));
+        pipeline.run(&format!("topic alter {topic} -c retention.ms=2d -y"));
     }
     pipeline.await_empty("old");
     assert_eq!(pipeline.run("topic consume fresh -e"), "x\n");
@@ -40,7 +40,7 @@ async fn no_limit_by_size_takes_records_that_are_younger_than_the_minimum() {
     for topic in ["budget", "size", "witness"] {
         pipeline.write(topic, 40, 100_000).await;
     }
-    pipeline.run("topic alter size -c retention.bytes=1MB");
+    pipeline.run("topic alter size -c retention.bytes=1MB -y");
     let first = |topic| pipeline.run(&format!("topic consume {topic} -n 1 -f %o"));
     wait::until_slowly("the budget", LIMIT, || (first("witness") != "0").then_some(()))
         .expect("it applies");
@@ -125,7 +125,7 @@ async fn spare_space_is_freed_when_it_exceeds_the_storage_quota() {
     let pipeline = Pipeline::start();
     pipeline.run("topic create logs -c file.delete.delay.ms=10000000000");
     pipeline.write("logs", 8, 500_000).await;
-    pipeline.run("topic alter logs -c retention.ms=1");
+    pipeline.run("topic alter logs -c retention.ms=1 -y");
     pipeline.await_empty("logs");
     pipeline.run("topic alter logs -c retention.ms=1d");
     pipeline.write("logs", 1, 1).await;

@@ -78,8 +78,8 @@ impl Machines {
     }
 
     /// Starts all nodes, and checks that they have the records.
-    fn start(&mut self, guide: &mut Guide) {
-        let command = guide.step("start").text.trim();
+    fn start(&mut self, guide: &mut Guide, step: &str) {
+        let command = guide.step(step).text.trim();
         self.brokers = self.machines.iter().map(|machine| machine.spawn(command)).collect();
         // A majority alone would look healthy before the last broker has joined.
         for node in &self.new.nodes {
@@ -115,10 +115,21 @@ fn the_commands_of_the_guide_work() {
 
     // The rehearsal runs beside the original.
     let mut rehearsal = Machines::new(1, &bucket);
+    rehearsal.run(guide, "verify-backup");
     rehearsal.run(guide, "rehearse");
-    rehearsal.start(guide);
+    rehearsal.start(guide, "start-rehearsal");
     drop(rehearsal);
     assert!(!laptop.run("sapwood cluster backups").contains("foreign"));
+    dev.stop();
+
+    guide.run("copy-bucket", &laptop, &broker);
+    let dev = guide.dev("dev-moved", &laptop);
+    assert_has_all_records(&guide.run("read", &laptop, &broker));
+    dev.stop();
+    guide.run("download", &laptop, &broker);
+    fs::remove_dir_all(laptop.home().join("moved")).expect("the store is no longer needed");
+    let dev = guide.dev("dev-without-store", &laptop);
+    assert_has_all_records(&guide.run("verify", &laptop, &broker));
     dev.stop();
 
     // Each real restore adds a cluster to its store, so each gets a copy.
@@ -132,7 +143,7 @@ fn the_commands_of_the_guide_work() {
     let mut one = Machines::new(1, &stores[0]);
     one.run(guide, "dry-run");
     one.run(guide, "restore");
-    one.start(guide);
+    one.start(guide, "start");
     drop(one);
 
     let mut three = Machines::new(3, &stores[1]);
@@ -142,7 +153,7 @@ fn the_commands_of_the_guide_work() {
     for machine in &three.machines {
         machine.shell(command);
     }
-    three.start(guide);
+    three.start(guide, "start");
     three.run(guide, "claim");
     let has_claimed = || {
         let backups = run_sapwood(&three.address(), "cluster backups").expect("the backups");

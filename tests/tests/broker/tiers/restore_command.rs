@@ -121,7 +121,7 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
     for tail in scene.folder.keys().iter().filter(|key| key.starts_with("tails/")) {
         fs::write(scene.folder.root().join(tail), "x").expect("a file");
     }
-    scene.expect("server restore --dir empty", 1, "is truncated");
+    scene.expect("server restore --dir empty", 1, "is missing or damaged");
     scene.expect("server restore --dry-run --accept-loss", 0, "lacks its records from offset 0 on");
 
     fs::remove_dir_all(scene.folder.root().join("tails")).expect("the tails");

@@ -41,7 +41,7 @@ fn write_and_erase(pipeline: &Pipeline) {
     pipeline.run("topic delete purged -y");
     pipeline.run("topic purge purged -y");
     pipeline.run("topic trim trimmed -o end -y");
-    pipeline.run("topic alter expired -c retention.ms=1");
+    pipeline.run("topic alter expired -c retention.ms=1 -y");
 }
 
 fn assert_erased(pipeline: &Pipeline) {

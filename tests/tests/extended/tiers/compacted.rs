@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::time::Duration;
 
 use bytes::Bytes;
 use client::producer::Record;
@@ -177,6 +178,40 @@ async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
     for Run { span, .. } in runs {
         assert!(span.epoch == first.epoch && span.generation() > first.generation(), "{span:?}");
     }
+}
+
+#[tokio::test]
+async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() {
+    let folder = Folder::create();
+    let tiered = start(&folder).await;
+    let log = &tiered.log;
+    // The obsolete value is less than half of the runs, so their size is no reason for a full copy.
+    put_run(log, "kept").await;
+    put_run(log, "also kept").await;
+    await_store(&folder, |_, keys| has_value(keys, "also kept"));
+    log.run("topic alter logs -c max.compaction.lag.ms=200");
+    delete(log, "gone").await;
+    // As in Kafka, only an append ends a segment that is older than the lag.
+    let deleted = wait::now();
+    while deleted.elapsed() < Duration::from_millis(300) {
+        put(log, "later").await;
+    }
+    put(log, "later").await;
+    let is_purged = || {
+        let bytes: u64 = folder.runs().iter().map(|run| run.bytes).sum();
+        (bytes < 3 * (256 << 10)).then_some(())
+    };
+    wait::until("the full copy", LIMIT, is_purged).expect("the value is gone");
+    await_store(&folder, |_, keys| has_value(keys, "kept") && !has_value(keys, "gone"));
+}
+
+#[tokio::test]
+async fn a_damaged_copy_is_replaced() {
+    let folder = Folder::create();
+    let _tiered = start(&folder).await;
+    let damaged = folder.run_names()[0];
+    fs::remove_file(folder.root().join(damaged.key())).expect("the run is removed");
+    await_store(&folder, |runs, keys| has_value(keys, "gone") && runs[0].span != damaged.run.span);
 }
 
 #[tokio::test]

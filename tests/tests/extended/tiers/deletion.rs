@@ -2,7 +2,7 @@
 
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
-use sapwood_tests::process::wait;
+use sapwood_tests::process::{run_sapwood, wait};
 use storage::remote::TailName;
 
 use super::{END, HISTORY, LIMIT, Tiered, await_runs};
@@ -31,7 +31,7 @@ async fn retention_takes_whole_runs_by_size_and_by_time() {
 
     // Without one more run, the log would be a byte below its limit.
     let limit = runs[5..].iter().map(|run| run.bytes).sum::<u64>() + 1;
-    tiered.log.run(&format!("topic alter logs -c retention.bytes={limit}"));
+    tiered.log.run(&format!("topic alter logs -c retention.bytes={limit} -y"));
     tiered.log.await_offset(EARLIEST, runs[4].first.get());
     await_runs(&folder, &runs[4..]);
 
@@ -39,10 +39,37 @@ async fn retention_takes_whole_runs_by_size_and_by_time() {
     tiered.crash_and_restart();
     let start = runs[8].first.get();
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
-    tiered.log.run(&format!("topic alter logs -c retention.ms={age}"));
+    let lowering = format!("topic alter logs -c retention.ms={age}");
+    let question = run_sapwood(&tiered.log.leader.to_string(), &lowering).expect_err("it asks");
+    assert!(format!("{question:?}").contains("the lower retention deletes up to "), "{question:?}");
+    let age = wait::wall_ms() - tiered.log.time_of(start + 1);
+    tiered.log.run(&format!("topic alter logs -c retention.ms={age} -y"));
     tiered.log.await_offset(EARLIEST, start);
     await_runs(&folder, &runs[8..]);
     tiered.log.assert_has(start..HISTORY).await;
+}
+
+#[test]
+fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes() {
+    let folder = Folder::create();
+    // The records are three hours old.
+    let tiered =
+        Tiered::start_with(&folder, |properties| _ = properties.set("log.retention.hours", "1"));
+    tiered.log.create_with_history("-p 1 -c retention.ms=90d -c local.retention.ms=80d");
+    for (change, bytes) in [
+        ("-c retention.ms=1h", "4.0 MiB"),
+        ("--unset retention.ms", "4.0 MiB"),
+        ("-c retention.bytes=1MiB", "3.0 MiB"),
+    ] {
+        let question =
+            run_sapwood(&tiered.log.leader.to_string(), &format!("topic alter logs {change}"))
+                .expect_err("it asks");
+        assert!(
+            format!("{question:?}").contains(&format!("(about {bytes})")),
+            "{change}: {question:?}"
+        );
+    }
+    tiered.log.run("topic alter logs -c retention.ms=60d");
 }
 
 #[tokio::test]
@@ -65,11 +92,12 @@ async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
 }
 
 #[tokio::test]
-async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_claimed() {
+async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_discarded() {
     let folder = Folder::create();
     let first = Tiered::with_history(&folder);
     let own = folder.runs();
-    let second = Tiered::with_history(&folder);
+    let second = Tiered::beside(&folder);
+    second.log.create_with_history("-p 1");
     let all = folder.runs();
     assert!(all.len() > own.len() && own.iter().all(|run| all.contains(run)));
 
@@ -85,7 +113,7 @@ async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_c
     second.log.assert_has(start..HISTORY).await;
 
     drop(second);
-    first.log.run("cluster backups claim -y");
+    first.log.run("cluster backups discard -y");
     await_runs(&folder, &own[8..]);
     first.log.assert_has(start..HISTORY).await;
 }

@@ -107,22 +107,6 @@ async fn a_missing_or_damaged_run_is_a_retriable_error_until_it_is_trimmed() {
     tiered.log.assert_has(start..END).await;
 }
 
-#[test]
-fn the_sweep_reports_a_missing_run_that_nobody_reads() {
-    let folder = Folder::create();
-    let tiered = Tiered::start(&folder);
-    tiered.log.create("-p 1");
-    tiered.log.write(0..HISTORY);
-    let run = wait::until("the uploads", LIMIT, || folder.run_names().get(2).copied());
-    let key = run.expect("the topic is backed up").key();
-    tiered.await_sweeps();
-    assert_eq!(tiered.metric("missing_runs_total"), 0);
-
-    fs::remove_file(folder.root().join(key)).expect("the run is removed");
-    let is_reported = || (tiered.metric("missing_runs_total") > 0).then_some(());
-    wait::until("the report", LIMIT, is_reported).expect("the sweep misses the run");
-}
-
 #[tokio::test]
 async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
     let folder = Folder::create();
@@ -141,6 +125,16 @@ async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
     fs::rename(&away, folder.root()).expect("the store returns");
     log.await_offset(EARLIEST_LOCAL, 2 * HISTORY);
     log.assert_has(0..2 * HISTORY).await;
+}
+
+#[test]
+fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
+    let folder = Folder::create();
+    let mut tiered = Tiered::with_tail(&folder);
+    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    // A new leader does not know the times of the runs.
+    tiered.crash_and_restart();
+    assert_eq!(tiered.log.offset(tiered.log.time_of(HISTORY + 5)), HISTORY + 5);
 }
 
 #[test]

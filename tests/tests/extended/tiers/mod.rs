@@ -1,6 +1,7 @@
 //! Tiered storage, with a folder as the store (docs/guides/tiered-storage.md).
 
 mod compacted;
+mod damage;
 mod deletion;
 mod faults;
 mod features;
@@ -16,7 +17,8 @@ use std::time::Duration;
 
 use sapwood_tests::fixtures::tiers::{Folder, await_backup};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, wait};
+use serde_json::Value;
 use storage::remote::Run;
 
 use self::log::Log;
@@ -49,6 +51,15 @@ impl Tiered {
         Self { log: Log::at(broker.address()), broker, http }
     }
 
+    /// Starts a second cluster in a store that has backups. It is created without the store, since it would refuse that.
+    fn beside(folder: &Folder) -> Self {
+        let mut tiered =
+            Self::start_with(folder, |properties| _ = properties.remove("remote.store.url"));
+        let restarted = tiered.broker.restart_with(|properties| folder.configure(properties));
+        restarted.expect("the broker restarts");
+        tiered
+    }
+
     /// Starts a broker whose topic has all its records only in the store.
     fn with_history(folder: &Folder) -> Self {
         let tiered = Self::start(folder);
@@ -78,6 +89,40 @@ impl Tiered {
 
     fn await_backup(&self) {
         await_backup(self.broker.address());
+    }
+
+    /// Returns the findings of `doctor`.
+    fn doctor(&self) -> Vec<Value> {
+        let printed =
+            CmdOutput::by_sapwood(&["doctor", "-o", "json", "-b", &self.log.leader.to_string()]);
+        serde_json::from_str(&printed.expect("it runs").out).expect("JSON")
+    }
+
+    /// Waits for the finding of `doctor` with this name, and returns its advice.
+    #[track_caller]
+    fn await_advice(&self, check: &str) -> String {
+        let find = || {
+            let mut findings = self.doctor().into_iter().filter(|it| it["try"].is_string());
+            findings.find(|finding| finding["check"] == check && finding["verdict"] != "ok")
+        };
+        let finding = wait::until_slowly(check, LIMIT, find)
+            .unwrap_or_else(|_| panic!("{:#?}", self.doctor()));
+        finding["try"].as_str().expect("it has advice").to_owned()
+    }
+
+    /// Returns the kinds of the backups that are not empty, oldest first.
+    fn backup_kinds(&self) -> Vec<String> {
+        let backups: Vec<Value> =
+            serde_json::from_str(&self.log.run("cluster backups -o json")).expect("JSON");
+        let kinds =
+            backups.iter().map(|backup| backup["kind"].as_str().expect("a kind").to_owned());
+        kinds.filter(|kind| kind != "empty").collect()
+    }
+
+    #[track_caller]
+    fn await_metric(&self, name: &str, is_wanted: impl Fn(u64) -> bool) {
+        let reached = wait::until(name, LIMIT, || is_wanted(self.metric(name)).then_some(()));
+        assert!(reached.is_ok(), "{name} is {}", self.metric(name));
     }
 
     fn crash_and_restart(&mut self) {

@@ -109,7 +109,7 @@ fn doctor_tests_the_store_and_names_what_is_wrong() {
     await_finding(log, STORE, "ok", "can write, list, read and delete");
     assert!(folder.keys().iter().all(|key| !key.starts_with("probes/")));
 
-    let second = Tiered::start(&folder);
+    let second = Tiered::beside(&folder);
     await_finding(log, "foreign backups", "warning", "of another cluster");
     drop(second);
 
@@ -127,6 +127,7 @@ fn doctor_only_lists_a_store_that_is_read_only() {
     });
     restarted.expect("the broker restarts");
     await_finding(&tiered.log, STORE, "ok", "is read-only");
+    await_finding(&tiered.log, STORE, "warning", "refuses all records");
     assert_eq!(tiered.metric("copy_requests_total"), 0);
 }
 
@@ -153,7 +154,7 @@ fn a_plan_compares_the_prices_with_and_without_a_store() {
     assert_eq!(value("disk_per_broker_with_store"), Some(139_026_531_840));
     // 3 × 48.6 TB × $80
     assert_eq!(value("price_without_store"), Some(11_665));
-    // 3 × 0.139 TB × $80 + 39.7 TB × $23 + 1.07 million × $5
-    assert_eq!(value("price_with_store"), Some(953));
+    // 3 × 0.139 TB × $80 + 39.7 TB × $23 + 1.07 million × $5, and $5 for the checks
+    assert_eq!(value("price_with_store"), Some(958));
     assert!(printed.err.contains("the prices are assumptions"), "{}", printed.err);
 }

@@ -27,7 +27,7 @@ fn assert_at_most(limits: [u64; 4], now: [u64; 4], counted: &mut [u64; 4]) {
 }
 
 #[tokio::test]
-async fn a_run_costs_one_put_and_two_gets_and_an_idle_partition_nothing() {
+async fn a_run_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
     let folder = Folder::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties
@@ -42,17 +42,20 @@ async fn a_run_costs_one_put_and_two_gets_and_an_idle_partition_nothing() {
     // Each step allows for the periodic listing of the backups.
     log.run("topic create idle -p 20 -c remote.storage.enable=true -c local.retention.ms=1");
     log.create_with_history("-p 1");
-    assert_at_most([RUNS, 0, 1, 0], requests(&tiered), &mut counted);
+    // The leader reads each run back before its records leave the disk.
+    assert_at_most([RUNS, RUNS, 1, 0], requests(&tiered), &mut counted);
     let runs = folder.runs();
     assert_eq!((runs.len() as u64, folder.keys().len() as u64), (RUNS, RUNS + 2));
     let batch_bytes: u64 = runs.iter().map(|run| run.bytes).sum();
     let written = tiered.metric("copy_bytes_total");
     assert!(written < batch_bytes + batch_bytes / 50, "{written} bytes for {batch_bytes}");
 
+    let confirmed = tiered.metric("fetch_bytes_total");
+
     // One GET reads the index, and one the batches.
     log.assert_has(0..HISTORY).await;
     assert_at_most([0, 2 * RUNS, 1, 0], requests(&tiered), &mut counted);
-    let read = tiered.metric("fetch_bytes_total");
+    let read = tiered.metric("fetch_bytes_total") - confirmed;
     assert!((batch_bytes..=written).contains(&read), "{read} bytes of {written}");
 
     // The cache serves the next reader.

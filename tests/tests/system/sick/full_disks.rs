@@ -93,7 +93,7 @@ fn a_lower_retention_frees_the_full_disk_of_a_follower() {
 
     // The only segment expires with its last record.
     wait::pause(Duration::from_millis(1_500));
-    probe.run("topic alter logs -c retention.ms=1000");
+    probe.run("topic alter logs -c retention.ms=1000 -y");
     let is_freed = || (disk.free().expect("the free space") > RESERVE + 32).then_some(());
     wait::until_slowly("the follower to free space", FREED_MAX, is_freed).expect("in time");
     soon("the follower to rejoin the ISR", || has_isr(3));

@@ -250,12 +250,13 @@ impl World {
 
     fn deliver_listing(&mut self, age: usize) {
         if let Some(it) = self.listings.iter().nth_back(age).cloned() {
-            self.replicas[it.replica].note_listing(it.epoch, it.as_of, it.runs);
+            self.replicas[it.replica].note_runs(it.epoch, it.runs);
+            self.replicas[it.replica].finish_listing(it.epoch, it.as_of);
         }
     }
 
     fn offload(&mut self, who: usize, before: Offset) {
-        self.replicas[who].offload(Offload::Before(before), &tiered());
+        self.replicas[who].offload(Offload::Before(before), &tiered(), Offset(i64::MAX));
     }
 
     fn delete(&mut self, who: usize, before: Offset) {

@@ -6,12 +6,12 @@ mod name;
 
 use bytes::Bytes;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
-use storage::remote::{RemoteLog, RunName, Series, TailName};
+use storage::remote::{RemoteLog, Series, TailName};
 
 pub use self::assembly::{Assembly, BrokerReport};
 pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
 use super::codec::{CodecError, Field, Reader, enums, put_varint, structs};
-use super::{Image, Record, framing};
+use super::{Image, Record, SpanRange, framing};
 use crate::machine::fields::Encoded;
 
 const MAGIC: &[u8] = b"SWB1";
@@ -31,6 +31,21 @@ pub struct Backup {
     pub coordinators: Vec<CoordinatorBackup>,
     /// The tails that may have batches of those partitions, in ascending order.
     pub tails: Vec<TailName>,
+    /// The defaults of the broker that has taken it. They may come from a configuration file, which is lost with the cluster.
+    pub defaults: Option<RetentionDefaults>,
+}
+
+/// The broker settings that decide what a topic keeps, unless it has its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetentionDefaults {
+    /// `log.retention.ms`, or its equivalent in other units; negative for no limit.
+    pub ms: i64,
+    /// `log.retention.bytes`; negative for no limit.
+    pub bytes: i64,
+    /// True if `log.cleanup.policy` has `compact`.
+    pub compacts: bool,
+    /// True if it has `delete`.
+    pub deletes: bool,
 }
 
 /// A partition in a backup.
@@ -94,7 +109,8 @@ structs! {
     LogBackup { partition, leader_epoch, remote, tail_start, end, series, coverage }
     CoordinatorBackup { topic, partition, leader_epoch, records }
     Series { chain, node, number }
-    TailName { chain, node, number, directory_bytes }
+    TailName { chain, node, number, directory_bytes, bytes, crc }
+    RetentionDefaults { ms, bytes, compacts, deletes }
 }
 
 enums! {
@@ -150,12 +166,19 @@ impl Backup {
         self.logs.put(&mut out);
         self.coordinators.put(&mut out);
         self.tails.put(&mut out);
+        self.defaults.put(&mut out);
         let features = self.records.iter().filter(|it| matches!(it, Record::Feature(_)));
         let features = Image::default().apply(&Vec::from_iter(features.cloned()));
         framing::encode(&self.records, features.features().metadata_version(), &mut out);
         let checksum = crc32fast::hash(&out[CHECKED_FROM..]);
         out[MAGIC.len()..CHECKED_FROM].copy_from_slice(&checksum.to_be_bytes());
         out.into()
+    }
+
+    /// Returns whether an object has the magic and the checksum of a backup.
+    pub fn is_intact(bytes: &[u8]) -> bool {
+        let Some((head, body)) = bytes.split_at_checked(CHECKED_FROM) else { return false };
+        head.strip_prefix(MAGIC) == Some(&crc32fast::hash(body).to_be_bytes())
     }
 
     /// Reads a whole object.
@@ -175,6 +198,7 @@ impl Backup {
             logs: Field::take(input)?,
             coordinators: Field::take(input)?,
             tails: Field::take(input)?,
+            defaults: Field::take(input)?,
             records: framing::decode(input.bytes(input.left())?)?,
         })
     }
@@ -185,14 +209,9 @@ impl Backup {
         self.logs.get(at)
     }
 
-    /// Returns whether a restore needs a run.
-    pub fn needs_run(&self, name: &RunName) -> bool {
-        self.log(name.partition).is_some_and(|log| log.remote.contains(&name.run))
-    }
-
-    /// Returns whether a restore may need a tail.
-    pub fn needs_tail(&self, name: &TailName) -> bool {
-        self.tails.binary_search(name).is_ok()
+    /// Returns the offsets for which a restore needs runs.
+    pub fn span_ranges(&self) -> impl Iterator<Item = SpanRange> {
+        self.logs.iter().flat_map(|log| SpanRange::of_log(log.partition, &log.remote))
     }
 }
 

@@ -15,11 +15,11 @@ const CHAIN: Uuid = Uuid::from_u128(9);
 
 /// Every later release must read these bytes.
 const GOLDEN: &str = "\
-    53574231162556d20001000000000000000000000000000000010000000000000000010000000000000028010000\
+    5357423123d07ceb0001000000000000000000000000000000010000000000000000010000000000000028010000\
     000000000000000000ff000000000000000a000000000000005a0000000000000000000000005a00000000000000\
     6301000000000000000000000000000000090000000300000000000000050001125f5f636f6e73756d65725f6f66\
     6673657473000000000000000001016b017601000000000000000000000000000000090000000300000000000000\
-    06000000460401000163";
+    0600000046000000000000005000000009010000000000000007ffffffffffffffff00010401000163";
 
 fn name(topic: &str) -> TopicName {
     TopicName::new(topic).expect("a valid name")
@@ -65,7 +65,14 @@ fn report() -> BrokerReport {
         coordinators: vec![coordinator],
         quiet: vec![(PartitionIndex(0), EPOCH)],
         held: Vec::new(),
-        tails: vec![TailName { chain: CHAIN, node: NODE, number: 6, directory_bytes: 70 }],
+        tails: vec![TailName {
+            chain: CHAIN,
+            node: NODE,
+            number: 6,
+            directory_bytes: 70,
+            bytes: 80,
+            crc: 9,
+        }],
     }
 }
 
@@ -76,6 +83,7 @@ fn backup() -> Backup {
         logs,
         coordinators,
         tails,
+        defaults: Some(RetentionDefaults { ms: 7, bytes: -1, compacts: false, deletes: true }),
     }
 }
 

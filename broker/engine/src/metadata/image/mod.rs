@@ -117,6 +117,7 @@ impl Image {
             Record::PurgedTopic(record) => self.trash.note_purged(record),
             Record::RemoteLog(record) => self.remote.fold_log(record),
             Record::Backup(record) => self.remote.fold_backup(record),
+            Record::Damage(record) => self.remote.fold_damage(record),
         }
     }
 

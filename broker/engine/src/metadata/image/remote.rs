@@ -5,17 +5,19 @@ use storage::remote::{RemoteLog, RunName};
 use uuid::Uuid;
 
 use super::Image;
+use crate::metadata::damage::{Damage, SpanRange};
 use crate::metadata::map::ChunkedMap;
-use crate::metadata::record::{BackupRecord, Record, RemoteLogRecord};
+use crate::metadata::record::{BackupRecord, DamageRecord, Record, RemoteLogRecord};
 
 /// The number of chains that are remembered. A new one begins every hour.
 const CHAINS_MAX: usize = 4_096;
 
-/// The remote logs of live and deleted topics, and the chains of backups.
+/// The remote logs of live and deleted topics, the chains of backups, and the known damage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Remote {
     logs: ChunkedMap<(TopicId, PartitionIndex), RemoteLog>,
     chains: ChunkedMap<Uuid, Round>,
+    damage: Damage,
 }
 
 /// The last round of a chain: of the backups that one process has taken within an hour. Its backup may not have been written.
@@ -46,6 +48,26 @@ impl Remote {
     /// Returns the remote logs of a topic.
     pub fn logs_of(&self, topic: TopicId) -> impl Iterator<Item = (PartitionIndex, &RemoteLog)> {
         self.logs.range(move |key| key.0.cmp(&topic)).map(|((_, index), log)| (*index, log))
+    }
+
+    /// Returns the offsets for which the remote logs need runs.
+    pub fn span_ranges(&self) -> impl Iterator<Item = SpanRange> {
+        self.logs().flat_map(|(partition, log)| SpanRange::of_log(*partition, log))
+    }
+
+    /// Returns the objects that are known to be missing or damaged.
+    pub fn damage(&self) -> &Damage {
+        &self.damage
+    }
+
+    /// Returns the partitions whose remote logs lack an intact run. Its cost grows only with the damage.
+    pub fn damaged_partitions(&self) -> Vec<(TopicId, PartitionIndex)> {
+        let mut partitions = Vec::from_iter(self.damage.runs().iter().map(|range| range.partition));
+        partitions.dedup();
+        partitions.retain(|key| {
+            self.log(*key).is_some_and(|log| self.damage.in_log(*key, log).next().is_some())
+        });
+        partitions
     }
 
     /// Returns the last round of a chain, if the chain is this cluster's.
@@ -101,6 +123,10 @@ impl Remote {
         }
     }
 
+    pub(super) fn fold_damage(&mut self, record: &DamageRecord) {
+        self.damage.set(&record.item, record.is_damaged);
+    }
+
     pub(super) fn forget_topic(&mut self, topic: TopicId) {
         for index in Vec::from_iter(self.logs_of(topic).map(|(index, _)| index)) {
             self.logs.remove(&(topic, index));
@@ -114,6 +140,9 @@ impl Remote {
         }
         for (&chain, round) in self.chains.iter() {
             records.push(BackupRecord { chain, round: round.number, time: round.time }.into());
+        }
+        for item in self.damage.items() {
+            records.push(DamageRecord { item, is_damaged: true }.into());
         }
     }
 }

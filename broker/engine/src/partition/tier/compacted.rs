@@ -34,6 +34,11 @@ impl Tier {
         (self.copy_end, self.awaited) = (Some(log_end), log_end);
     }
 
+    /// Returns whether a full copy has begun, and does not count yet.
+    pub fn is_copying(&self) -> bool {
+        self.copy_end.is_some()
+    }
+
     /// Returns the generation that the log has once the uploaded runs count.
     pub(super) fn uploaded_generation(&self) -> Generation {
         let Generation { number, bytes } = self.log.generation;
@@ -72,6 +77,16 @@ impl<W: Waiter> Partition<W> {
             }
         } else if let Some(upload) = self.next_upload() {
             self.tier = Some(Box::new(Tier::replacing(upload.epoch, &RemoteLog::default(), end)));
+        }
+    }
+
+    /// Begins a full copy of a compacted log, because its runs are damaged or have kept obsolete values for too long.
+    pub fn replace_runs(&mut self) {
+        let end = self.log.end_offset();
+        if let Some(tier) =
+            self.tier.as_deref_mut().filter(|tier| tier.log.is_compacted && !tier.is_copying())
+        {
+            tier.begin_copy(end);
         }
     }
 

@@ -5,7 +5,9 @@ use storage::remote::{RemoteLog, Run};
 
 use crate::machine::Instant;
 use crate::partition::tests::{Woken, led, trim};
-use crate::partition::{Circumstances, Leadership, Offload, Partition, Policy, Reason, Tail};
+use crate::partition::{
+    Circumstances, Leadership, Offload, Offloaded, Partition, Policy, Reason, Tail,
+};
 
 /// The size of a batch in [`led`].
 const BATCH_BYTES: u64 = 69;
@@ -44,8 +46,13 @@ fn tiered() -> Circumstances {
 
 /// Returns the new local start.
 fn offload(partition: &mut Partition<Woken>, before: i64) -> i64 {
-    partition.offload(Offload::Before(Offset(before)), &tiered());
+    partition.offload(Offload::Before(Offset(before)), &tiered(), Offset(i64::MAX));
     partition.offsets().local_start.get()
+}
+
+fn list(partition: &mut Partition<Woken>, epoch: LeaderEpoch, as_of: Offset, runs: Vec<Run>) {
+    partition.note_runs(epoch, runs);
+    partition.finish_listing(epoch, as_of);
 }
 
 fn lead(partition: &mut Partition<Woken>, epoch: i32, remote: &RemoteLog) {
@@ -66,11 +73,45 @@ fn a_leader_offloads_only_runs_that_are_committed_and_known() {
 
     lead(&mut partition, 2, &remote);
     assert_eq!(offload(&mut partition, 4), 2, "the runs are not listed");
-    partition.note_listing(LeaderEpoch(2), remote.end(), runs[1..].to_vec());
+    list(&mut partition, LeaderEpoch(2), remote.end(), runs[1..].to_vec());
     assert_eq!(offload(&mut partition, 8), 2, "a run is missing");
-    partition.note_listing(LeaderEpoch(2), remote.end(), runs);
+    list(&mut partition, LeaderEpoch(2), remote.end(), runs);
     assert_eq!(offload(&mut partition, 8), 8);
     assert_eq!(partition.segment_boundaries(), Ok([0, 8, 10].map(Offset).to_vec()));
+}
+
+#[test]
+fn records_stay_on_the_disk_until_their_runs_are_confirmed() {
+    let mut partition = synced(10);
+    upload(&mut partition, 4);
+    upload(&mut partition, 8);
+    commit(&mut partition);
+    let mut offload =
+        |confirmed| partition.offload(Offload::Before(Offset(6)), &tiered(), Offset(confirmed));
+    assert_eq!(
+        offload(4),
+        Offloaded { removed: Offset(0)..Offset(0), unconfirmed: Offset(0)..Offset(6) }
+    );
+    assert_eq!(
+        offload(8),
+        Offloaded { removed: Offset(0)..Offset(6), unconfirmed: Offset(6)..Offset(6) }
+    );
+}
+
+#[test]
+fn the_repair_of_the_local_part_of_a_run_hides_that_part() {
+    let mut partition = synced(10);
+    let damaged = upload(&mut partition, 4);
+    let next = upload(&mut partition, 8);
+    commit(&mut partition);
+    let repair = Run { first: Offset(2), ..damaged };
+    partition.note_runs(damaged.span.epoch, vec![repair]);
+    partition.note_runs(damaged.span.epoch, vec![damaged, next]);
+    let tier = partition.tier().expect("it uploads");
+    assert_eq!(
+        [1, 2, 3, 4].map(|offset| tier.find(Offset(offset))),
+        [damaged, repair, repair, next].map(Some)
+    );
 }
 
 #[test]
@@ -87,7 +128,7 @@ fn retention_counts_each_record_once_and_waits_for_the_listing() {
     broker.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
     lead(&mut partition, 2, &remote);
     assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(0)));
-    partition.note_listing(LeaderEpoch(2), remote.end(), runs);
+    list(&mut partition, LeaderEpoch(2), remote.end(), runs);
     assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(2)));
 }
 
@@ -164,7 +205,7 @@ fn the_cleaner_hurries_a_run_only_for_tombstones_that_expire_within_a_day() {
 #[test]
 fn a_compacted_log_has_no_history() {
     let (mut partition, run, remote) = copied(10);
-    partition.note_listing(run.span.epoch, remote.end(), vec![run]);
+    list(&mut partition, run.span.epoch, remote.end(), vec![run]);
     assert_eq!(offload(&mut partition, 4), 0);
     trim(&mut partition, 6).expect("allowed");
     assert_eq!(partition.offsets().start, Offset(6));

@@ -1,4 +1,4 @@
-//! ClaimBackups: makes the object store this cluster's, after another cluster has used it or it has been emptied.
+//! ClaimBackups: lets the backups of clusters that are gone expire.
 
 use super::prelude::*;
 
@@ -8,9 +8,9 @@ impl Handler for ClaimBackups {
     needs!(Alter on Cluster);
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        let (backups, begins_again) = (self.keys.len(), self.begins_again);
-        Box::pin(crate::backups::admin::claim(&from.broker, self.keys, begins_again)).await?;
-        tracing::info!(backups, begins_again, principal = %from.client.principal, "claimed the object store");
+        let (backups, accepts_loss) = (self.keys.len(), self.accepts_loss);
+        Box::pin(crate::backups::admin::claim(&from.broker, self.keys, accepts_loss)).await?;
+        tracing::info!(backups, accepts_loss, principal = %from.client.principal, "claimed the foreign backups");
         Ok(())
     }
 }

@@ -35,9 +35,11 @@ impl Api for OffsetForLeaderEpochRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetForLeaderEpochResponse> {
+        // Versions without a replica id decode it as negative.
+        let is_follower = request.replica_id.0 >= 0;
         let topics = request.topics.into_iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|wanted| {
-                match end_of(call.broker, &topic.topic, wanted) {
+                match end_of(call.broker, &topic.topic, wanted, is_follower) {
                     Ok(end) => result(wanted.partition, ErrorCode::None, end),
                     Err(code) => result(wanted.partition, code, None),
                 }
@@ -57,13 +59,26 @@ fn end_of(
     broker: &Broker,
     topic: &str,
     wanted: &OffsetForLeaderPartition,
+    is_follower: bool,
 ) -> Result<EpochEnd, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition);
     let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
     let partition = hosted.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
-    Ok(partition.end_of_epoch(LeaderEpoch(wanted.leader_epoch)))
+    let epoch = LeaderEpoch(wanted.leader_epoch);
+    if is_follower {
+        return Ok(partition.end_of_epoch(epoch));
+    }
+    let end = partition.end_of_epoch_in_history(epoch);
+    drop(partition);
+    end.map_err(|seek| {
+        if let Some(remote) = &broker.partitions.remote {
+            remote.uploads.seek(hosted, seek);
+        }
+        // Consumers retry.
+        ErrorCode::KafkaStorageError
+    })
 }
 
 fn result(partition: i32, code: ErrorCode, end: EpochEnd) -> EpochEndOffset {

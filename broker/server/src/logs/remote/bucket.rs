@@ -9,7 +9,7 @@ use bytes::Bytes;
 use engine::metadata::REMOTE_VERSION;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use platform::{Object, Store, StoreError, StoreErrorKind};
+use platform::{Cursor, Page, Store, StoreError, StoreErrorKind};
 use raft::RaftHost;
 use tokio::time::Instant;
 
@@ -60,6 +60,11 @@ impl Bucket {
             && self.controller.peek_image().features().level(REMOTE_VERSION) > 0
     }
 
+    /// Returns whether `remote.store.read.only` is true, as in a rehearsal of a restore.
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.is_read_only
+    }
+
     /// Fails if the store is read-only.
     pub(crate) fn check_writable(&self) -> Result<(), StoreError> {
         if self.is_read_only {
@@ -67,39 +72,6 @@ impl Bucket {
             return Err(StoreError { kind: StoreErrorKind::Refused, message });
         }
         Ok(())
-    }
-
-    /// See [`Store::put`].
-    pub(crate) async fn put(&self, key: &str, parts: Vec<Bytes>) -> Result<(), StoreError> {
-        self.check_writable()?;
-        let totals = &self.metrics.totals;
-        let bytes: usize = parts.iter().map(Bytes::len).sum();
-        let request = self.store.put(key, parts);
-        self.send(request, &totals.remote_copy_requests, &totals.remote_copy_errors).await?;
-        totals.remote_copy_bytes.add(bytes as u64);
-        Ok(())
-    }
-
-    /// See [`Store::get`].
-    pub(crate) async fn get(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
-        let (totals, request) = (&self.metrics.totals, self.store.get(key, range));
-        let bytes =
-            self.send(request, &totals.remote_fetch_requests, &totals.remote_fetch_errors).await?;
-        totals.remote_fetch_bytes.add(bytes.len() as u64);
-        Ok(bytes)
-    }
-
-    /// See [`Store::list`].
-    pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<Object>, StoreError> {
-        let (totals, request) = (&self.metrics.totals, self.store.list(prefix));
-        self.send(request, &totals.remote_list_requests, &totals.remote_list_errors).await
-    }
-
-    /// See [`Store::delete`].
-    pub(crate) async fn delete(&self, key: &str) -> Result<(), StoreError> {
-        self.check_writable()?;
-        let (totals, request) = (&self.metrics.totals, self.store.delete(key));
-        self.send(request, &totals.remote_delete_requests, &totals.remote_delete_errors).await
     }
 
     async fn send<T>(
@@ -112,7 +84,10 @@ impl Bucket {
         let began = Instant::now();
         let result = request.await;
         self.metrics.totals.remote_request_seconds.record(began.elapsed());
-        if let Err(error) = &result {
+        // Only the caller knows whether an absent object is damage, or has just expired.
+        if let Err(error) = &result
+            && error.kind != StoreErrorKind::NotFound
+        {
             errors.increment();
             self.warn(error);
         }
@@ -126,5 +101,61 @@ impl Bucket {
             drop(warned_at);
             tracing::warn!(%error, "a request to the object store failed");
         }
+    }
+}
+
+impl Store for Bucket {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            self.check_writable()?;
+            let totals = &self.metrics.totals;
+            let bytes: usize = parts.iter().map(Bytes::len).sum();
+            let request = self.store.put(key, parts);
+            self.send(request, &totals.remote_copy_requests, &totals.remote_copy_errors).await?;
+            totals.remote_copy_bytes.add(bytes as u64);
+            Ok(())
+        })
+    }
+
+    fn get<'a>(
+        &'a self,
+        key: &'a str,
+        range: Range<u64>,
+    ) -> BoxFuture<'a, Result<Bytes, StoreError>> {
+        Box::pin(async move {
+            let totals = &self.metrics.totals;
+            let request = self.store.get(key, range);
+            let bytes = self
+                .send(request, &totals.remote_fetch_requests, &totals.remote_fetch_errors)
+                .await?;
+            totals.remote_fetch_bytes.add(bytes.len() as u64);
+            Ok(bytes)
+        })
+    }
+
+    fn list<'a>(
+        &'a self,
+        prefix: &'a str,
+        from: &'a Cursor,
+    ) -> BoxFuture<'a, Result<Page, StoreError>> {
+        let totals = &self.metrics.totals;
+        Box::pin(self.send(
+            self.store.list(prefix, from),
+            &totals.remote_list_requests,
+            &totals.remote_list_errors,
+        ))
+    }
+
+    fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            self.check_writable()?;
+            let totals = &self.metrics.totals;
+            self.send(
+                self.store.delete(key),
+                &totals.remote_delete_requests,
+                &totals.remote_delete_errors,
+            )
+            .await
+        })
     }
 }

@@ -142,16 +142,14 @@ impl Cache {
         Ok(self.look_up(tenant, plan, |lookup| lookup.index(name))?.first_reaching(time))
     }
 
-    /// Counts and logs an attempt to read records that the store should have.
+    /// Logs an attempt to read records that the store should have.
     pub(crate) fn note_missing(&self, place: &dyn Display, problem: &dyn Display) {
-        self.metrics.totals.remote_missing_runs.increment();
         let (mut next_warning, now) = (self.next_warning.lock(), self.clock.instant());
         if now >= *next_warning {
             *next_warning = now.after(WARNING_INTERVAL);
             tracing::error!(
                 %place, %problem,
-                "a run is missing or damaged in the object store, and consumers wait for it. Check the bucket's permissions and \
-                 lifecycle rules; `sapwood topic trim` gives the records up"
+                "a run is missing or damaged in the object store, and consumers wait for it; `sapwood doctor` names the remedy"
             );
         }
     }

@@ -6,6 +6,7 @@ pub(crate) mod bucket;
 
 pub(crate) mod cache;
 
+pub(crate) mod damage;
 pub(super) mod proposals;
 pub(crate) mod tails;
 mod takeover;
@@ -37,6 +38,13 @@ impl Remote {
         let cache = Cache::new(&bucket, services);
         let opened = services.platform.clock.instant();
         Some(Arc::new(Self { bucket, cache, uploads: Uploads::default(), opened }))
+    }
+}
+
+impl Partitions {
+    /// Returns whether the store is read-only. Such a broker takes no records, since it could not back them up.
+    pub(crate) fn is_rehearsal(&self) -> bool {
+        self.remote.as_ref().is_some_and(|remote| remote.bucket.is_read_only())
     }
 }
 

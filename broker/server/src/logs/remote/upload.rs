@@ -3,16 +3,20 @@
 //! ```text
 //! the agenda ─► is a run due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
 //!            └► are the runs of earlier leaders unknown? ─► queue ─► LIST
+//! an offload ─► queue ─► GET ─► is the run intact? ─► the offload
+//! damage in the metadata ─► are its records local? ─► queue ─► read, check, PUT, GET ─► the metadata
 //! ```
 //!
 //! The queues only choose the partitions. Each step decides from the partition's own state.
 
 mod backoff;
 mod budget;
+mod confirmations;
 mod listings;
 mod offloads;
 mod progress;
 mod queue;
+mod repairs;
 mod report;
 mod transfer;
 
@@ -21,19 +25,24 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::TopicConfig;
-use platform::{StoreError, Tasks};
+use engine::metadata::SpanRange;
+use engine::partition::Seek;
+use platform::{Store, StoreError, Tasks};
 use protocol::ids::{TimestampMs, TopicName};
 use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, sleep};
 
 use self::backoff::Backoff;
 use self::budget::Budget;
+use self::confirmations::Confirmations;
 use self::listings::Listings;
 pub(in crate::logs) use self::progress::UploadProgress;
 use self::progress::Verdict;
 use self::queue::Queue;
+use self::repairs::Repairs;
 pub(super) use self::transfer::{PIECE_BYTES, TENANT, check_piece};
 use super::Remote;
+use super::damage::{Integrity, ObjectName};
 use crate::logs::Partitions;
 use crate::logs::agenda::{Chore, Visit};
 use crate::logs::dirs::LogDirId;
@@ -56,6 +65,8 @@ pub(crate) struct Uploads {
     backoff: Backoff,
     budget: Budget,
     listings: Listings,
+    confirmations: Confirmations,
+    repairs: Repairs,
 }
 
 /// The state of the tasks that write records to the store.
@@ -66,11 +77,16 @@ pub(super) struct Uploader {
 }
 
 impl Uploads {
-    /// Lists the runs of a partition again, because a reader has not found one. Does nothing if a reader has just asked for that.
-    pub(crate) fn want_listing(&self, hosted: &Arc<HostedPartition>) {
-        if hosted.upload.may_list_again() {
-            self.listings.want(hosted.key());
+    /// Looks for the runs that a reader needs, and that the leader does not know.
+    pub(crate) fn seek(&self, hosted: &HostedPartition, seek: Seek) {
+        if hosted.upload.want_seek(seek) {
+            self.listings.sought.push(hosted.key());
         }
+    }
+
+    /// Notes that a leader has found no intact run with these offsets. It reports that within a second.
+    pub(crate) fn note_damage(&self, range: SpanRange) {
+        self.repairs.found.lock().insert(range);
     }
 
     /// Returns whether the last listing of runs has failed.
@@ -87,6 +103,8 @@ pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &
     }
     tasks.restarted("the uploads", &uploader, transfer::run);
     tasks.restarted("the listings of runs", &uploader, listings::run);
+    tasks.restarted("the confirmations of runs", &uploader, confirmations::run);
+    tasks.restarted("the repairs of runs", &uploader, repairs::run);
 }
 
 /// Returns whether the new records of a topic go to the store.
@@ -97,7 +115,7 @@ pub(crate) fn is_uploaded(name: &TopicName, config: &TopicConfig) -> bool {
 impl Partitions {
     /// Returns whether this broker uploads a partition when it leads and the store works.
     pub(in crate::logs) fn backs_up(&self, hosted: &HostedPartition, config: &TopicConfig) -> bool {
-        self.remote.as_ref().is_some_and(|remote| remote.bucket.check_writable().is_ok())
+        self.remote.as_ref().is_some_and(|remote| !remote.bucket.is_read_only())
             && is_uploaded(&hosted.id.topic, config)
     }
 
@@ -113,11 +131,22 @@ impl Partitions {
             true => &remote.uploads.listings.backoff,
             false => &remote.uploads.backoff,
         };
-        let cannot_list = remote.uploads.listings.backoff.has_failed_long()
-            && self.has_outdated_runs((hosted, partition));
-        let has_failed = backoff.has_failed_long() || cannot_list;
+        let has_failed =
+            backoff.has_failed_long() || remote.uploads.confirmations.backoff.has_failed_long();
         let works = (is_starting || remote.bucket.takes_uploads()) && !has_failed;
         works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
+    }
+}
+
+impl Remote {
+    /// Reads an object and [checks](ObjectName::verify) it. Its memory comes from the budget of the uploads.
+    pub(crate) async fn verify(
+        &self,
+        partitions: &Partitions,
+        name: ObjectName,
+    ) -> Result<Integrity, StoreError> {
+        let _reserved = self.uploads.budget.reserve_memory(name.bytes()).await;
+        name.verify(&*self.bucket, &partitions.services.platform.workers).await
     }
 }
 
@@ -147,6 +176,13 @@ impl Uploader {
         result
     }
 
+    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all runs would seem to be missing.
+    async fn await_own_bucket(&self) {
+        while !self.remote.bucket.is_own() {
+            self.partitions.ticks.wait(TICK).await;
+        }
+    }
+
     /// Waits until the bucket takes no uploads, or failures have paused them for long.
     pub(super) async fn await_outage(&self) {
         let (bucket, backoff) = (&self.remote.bucket, &self.remote.uploads.backoff);
@@ -172,8 +208,7 @@ impl Uploader {
     fn visit(&self, visit: &Visit) {
         let (hosted, config) = (&visit.hosted, &*visit.config);
         let (partitions, uploads) = (&self.partitions, &self.remote.uploads);
-        let Ok(mut partition) = hosted.lock_briefly() else { return };
-        hosted.drop_void_listing(partition.unnoticed());
+        let Ok(partition) = hosted.lock_briefly() else { return };
         let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
         if !is_wanted && partition.tier().is_none() {
             hosted.upload.forget();
@@ -182,7 +217,7 @@ impl Uploader {
         }
         partitions.note_proposal(hosted, &partition, config);
         if listings::is_needed(&partition, config) {
-            uploads.listings.want(hosted.key());
+            uploads.listings.wanted.push(hosted.key());
         }
         drop(partition);
         let wait = match partitions.examine_upload(hosted, config) {

@@ -106,11 +106,7 @@ impl Partitions {
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }
-        hosted.drop_void_listing(partition);
-        if self.lists_before_offload((hosted, &*partition), reason, circumstances) {
-            return;
-        }
-        let removed = partition.offload(reason, circumstances);
+        let removed = self.offload_confirmed((hosted, &mut *partition), reason, circumstances);
         if !removed.is_empty() {
             let (from, to) = (removed.start, removed.end);
             debug!(partition = %hosted.id, %from, %to, ?reason, "removed the local copies of uploaded records");

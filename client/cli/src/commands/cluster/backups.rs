@@ -1,16 +1,21 @@
-//! `sapwood cluster backups`: lists and claims the backups in the object store.
+//! `sapwood cluster backups`: lists the backups in the object store, and decides whose store it is.
 
 use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::{Args, Subcommand};
+use client::admin::Admin;
+use client::warnings::foreign_advice;
 use jiff::SignedDuration;
-use protocol::extension::{ClaimBackups, ListBackups};
+use protocol::extension::{
+    ClaimBackups, DescribeForeignBackups, DescribeUploads, ForeignRecords, InitializeStore,
+    ListBackups, ListedBackup,
+};
 
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
-use crate::output::{Cell, Column, Listing, OutputArgs, counted};
+use crate::output::{Cell, Column, Listing, OutputArgs, counted, shortened, size};
 
 /// The arguments. Without a subcommand, it lists the backups.
 #[derive(Debug, Args)]
@@ -26,8 +31,12 @@ pub struct Backups {
 enum Action {
     /// List the backups, oldest first (the default)
     List(List),
-    /// Take over the backups of a cluster that is gone, or begin again in an emptied store
-    Claim(Claim),
+    /// After a restore: declare that the old cluster is gone, so that its backups expire like this cluster's own
+    Claim(Change),
+    /// Give up the backups of clusters that this one was not restored from, and the records that only they have
+    Discard(Change),
+    /// Begin again in an empty store, after the objects of the old one were lost
+    Init(Change),
 }
 
 #[derive(Debug, Args)]
@@ -39,7 +48,7 @@ struct List {
 }
 
 #[derive(Debug, Args)]
-struct Claim {
+struct Change {
     #[command(flatten)]
     confirm: ConfirmArgs,
     #[command(flatten)]
@@ -59,7 +68,9 @@ impl Backups {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         match self.action.unwrap_or(Action::List(self.list)) {
             Action::List(list) => list.run(out).await,
-            Action::Claim(claim) => claim.run(out).await,
+            Action::Claim(change) => change.claim(false, out).await,
+            Action::Discard(change) => change.claim(true, out).await,
+            Action::Init(change) => change.initialize(out).await,
         }
     }
 }
@@ -70,10 +81,14 @@ impl List {
         let mut listing = Listing::new(COLUMNS);
         for backup in admin.ask_any(&ListBackups {}, "list the backups").await? {
             let origin = if backup.is_own { "own" } else { "foreign" };
-            let kind = match (backup.is_empty, backup.is_consistent) {
-                (true, _) => "empty",
-                (false, true) => "consistent",
-                (false, false) => "inconsistent",
+            let kind = if backup.is_damaged {
+                "damaged"
+            } else if backup.is_empty {
+                "empty"
+            } else if backup.is_consistent {
+                "consistent"
+            } else {
+                "inconsistent"
             };
             listing.row([
                 backup.key.into(),
@@ -88,49 +103,101 @@ impl List {
     }
 }
 
-impl Claim {
-    async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+impl Change {
+    /// Lets the foreign backups expire. Without `discards`, only if this cluster was restored from them.
+    async fn claim(self, discards: bool, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        // A store that looks empty to only some brokers is not the right one.
-        let listed = admin.ask_all(&ListBackups {}, "list the backups").await?;
-        if let Some(error) = listed.error {
-            return Err(error.into());
-        }
-        let begins_again = listed.items.is_empty();
-        let (mut keys, mut clusters) = (BTreeSet::new(), BTreeSet::new());
+        let mut keys = BTreeSet::new();
+        let mut clusters = BTreeSet::new();
         let mut age_ms = i64::MAX;
-        for (_, backup) in listed.items {
-            if !backup.is_own {
-                age_ms = age_ms.min(backup.age_ms);
-                keys.insert(backup.key);
-                clusters.insert(backup.cluster_id);
+        for backup in list_on_all_brokers(&admin).await?.into_iter().filter(|backup| !backup.is_own)
+        {
+            if backup.is_unrelated && !discards {
+                return Err(Failure::failed(format!("this cluster was not restored from {}", backup.key))
+                    .because("claim takes over only the backup that was restored, and the earlier ones of its cluster")
+                    .advise(foreign_advice(true)));
+            }
+            age_ms = age_ms.min(backup.age_ms);
+            keys.insert(backup.key);
+            clusters.insert(backup.cluster_id);
+        }
+        if keys.is_empty() {
+            return Ok(writeln!(out, "there are no foreign backups")?);
+        }
+        let verb = if discards { "discard" } else { "claim" };
+        let what = format!(
+            "{} of cluster {}",
+            counted(keys.len(), "backup"),
+            Vec::from_iter(clusters).join(" and ")
+        );
+        let loss = describe_loss(
+            &admin.ask_any(&DescribeForeignBackups {}, "describe the foreign backups").await?,
+        );
+        if self.confirm.dry_run {
+            return Ok(writeln!(out, "would {verb} {what}\n{loss}")?);
+        }
+        let age = SignedDuration::from_secs(age_ms.max(0) / 1_000);
+        self.confirm.ask(&self.brokers, &format!("{verb} {what}? The newest is {age:#} old. That cluster must be gone for good: {loss}"))?;
+        let request = ClaimBackups { keys: keys.into_iter().collect(), accepts_loss: discards };
+        admin.ask_any(&request, &format!("{verb} the backups")).await?;
+        Ok(writeln!(out, "{verb}ed {what}\n{loss}")?)
+    }
+
+    async fn initialize(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let admin = self.brokers.admin()?;
+        if !list_on_all_brokers(&admin).await?.is_empty() {
+            return Err(Failure::failed("the store already has backups")
+                .advise("`sapwood cluster backups` lists them"));
+        }
+        let mut topics = BTreeSet::new();
+        let mut records = 0;
+        for (_, uploads) in
+            admin.ask_all(&DescribeUploads::default(), "describe the uploads").await?.items
+        {
+            if uploads.start < uploads.local_start {
+                records += uploads.local_start.abs_diff(uploads.start) as usize;
+                topics.insert(uploads.topic);
             }
         }
-        let (what, consequence) = if begins_again {
-            (
-                "the empty store".to_owned(),
-                "Records that this cluster has uploaded elsewhere are not uploaded again, and those that no broker has stay missing"
-                    .to_owned(),
-            )
-        } else if keys.is_empty() {
-            return Ok(writeln!(out, "there are no foreign backups")?);
-        } else {
-            let age = SignedDuration::from_secs(age_ms.max(0) / 1_000);
-            let clusters = Vec::from_iter(clusters).join(" and ");
-            (
-                format!("{} of cluster {clusters}", counted(keys.len(), "backup")),
-                format!(
-                    "The newest is {age:#} old. That cluster must be gone for good: its records are deleted once these backups expire, \
-                     unless this cluster has them too"
-                ),
-            )
-        };
-        if self.confirm.dry_run {
-            return Ok(writeln!(out, "would claim {what}")?);
+        let mut consequence = "the leaders upload their records again".to_owned();
+        if records > 0 {
+            let records = counted(records, "record");
+            let topics = quoted(topics);
+            consequence += &format!(
+                "; up to {records} of {topics} are on no disk, and stay missing until you copy their objects from the old store"
+            );
         }
-        self.confirm.ask(&self.brokers, &format!("claim {what}? {consequence}"))?;
-        let request = ClaimBackups { keys: keys.into_iter().collect(), begins_again };
-        admin.ask_any(&request, "claim the backups").await?;
-        Ok(writeln!(out, "claimed {what}")?)
+        if self.confirm.dry_run {
+            return Ok(writeln!(out, "would begin again in the empty store: {consequence}")?);
+        }
+        self.confirm
+            .ask(&self.brokers, &format!("begin again in the empty store? Then {consequence}"))?;
+        admin.ask_any(&InitializeStore {}, "initialize the store").await?;
+        Ok(writeln!(out, "began again in the empty store: {consequence}")?)
     }
+}
+
+/// Returns the backups that any broker sees. A store that looks empty to only some of them is not the right one.
+async fn list_on_all_brokers(admin: &Admin) -> Result<Vec<ListedBackup>, Failure> {
+    let listed = admin.ask_all(&ListBackups {}, "list the backups").await?;
+    if let Some(error) = listed.error {
+        return Err(error.into());
+    }
+    Ok(listed.items.into_iter().map(|(_, backup)| backup).collect())
+}
+
+fn describe_loss(records: &ForeignRecords) -> String {
+    if records.topics.is_empty() {
+        return "they have no records that this cluster lacks".to_owned();
+    }
+    let at_least = if records.is_lower_bound { "more than " } else { "" };
+    let bytes = size(records.bytes.unsigned_abs());
+    let topics = quoted(records.topics.iter().cloned());
+    format!(
+        "{at_least}{bytes} of {topics} that this cluster does not use are deleted after remote.backup.keep.ms"
+    )
+}
+
+fn quoted(topics: impl IntoIterator<Item = String>) -> String {
+    shortened(topics.into_iter().map(|topic| format!("{topic:?}")).collect()).join(", ")
 }

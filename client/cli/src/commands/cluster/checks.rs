@@ -8,8 +8,8 @@ use futures::future::{join, join_all};
 use protocol::ids::NodeId;
 use protocol::replication::required_in_sync;
 
-use super::probes;
 use super::survey::{self, Survey};
+use super::{probes, stores};
 use crate::commands::placement;
 use crate::commands::topic::facts::TopicConfigs;
 use crate::output::{shortened, size};
@@ -40,7 +40,25 @@ pub(crate) async fn all(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Er
     checks.push(disks(admin, survey).await);
     checks.extend(of_partitions(admin, survey).await?);
     checks.extend(of_requests(admin, survey).await);
+    checks.extend(of_stores(admin, survey).await);
     Ok(checks)
+}
+
+/// Checks that the records which only an object store has can be read. A cluster without a store has no such check.
+async fn of_stores(admin: &Admin, survey: &Survey) -> Option<Check> {
+    let stores = stores::describe(admin, survey).await;
+    stores.iter().find(|store| store.state.is_some())?;
+    let mut problems = Vec::new();
+    for store in
+        stores.iter().filter(|store| store.state.as_ref().is_some_and(|state| state.is_absent))
+    {
+        problems.push(format!(
+            "broker {} has no remote.store.url, but its old records are in a store",
+            store.broker
+        ));
+    }
+    problems.extend(stores::lost_records(admin, &stores).await.iter().map(ToString::to_string));
+    Some(Check { name: "old records can be read", problems: shortened(problems) })
 }
 
 /// Checks that leaders and coordinators serve requests, which the metadata does not show.

@@ -21,6 +21,7 @@ mod own_node;
 mod plan;
 mod probes;
 mod quorum;
+pub(crate) mod stores;
 pub(crate) mod survey;
 
 use std::io::Write;

@@ -2,29 +2,58 @@
 
 use client::admin::Admin;
 use client::error::Kind;
+use client::untrusted::command_line;
 use client::warnings::{Facts, Store};
 use client::wording::size;
 use futures::future::join_all;
-use protocol::extension::{DescribeStore, ProbeStore};
+use protocol::extension::ProbeStore;
 
 use super::finding::{Finding, Verdict};
+use crate::commands::cluster::stores::{self, LostRecords};
 use crate::commands::cluster::survey::Survey;
+
+/// The number of partitions whose lost records get a finding.
+const LOST_LISTED_MAX: usize = 10;
 
 /// Returns nothing for a cluster without a store. Other checks report the brokers that fail to respond.
 pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let requests = survey.responding().map(async |one| {
-        let state = admin.ask(one.id, &DescribeStore {}, "describe the object store").await.ok()?;
-        Some(Store { broker: one.id, state })
-    });
-    let stores = Vec::from_iter(join_all(requests).await.into_iter().flatten());
+    let stores = stores::describe(admin, survey).await;
     let probed = join_all(stores.iter().map(|store| probe(admin, store))).await;
-    let warnings = Facts { stores, ..Facts::default() }.warnings();
-    probed.into_iter().flatten().chain(warnings.into_iter().map(Finding::from)).collect()
+    let mut findings = Vec::from_iter(probed.into_iter().flatten());
+    let lost = stores::lost_records(admin, &stores).await;
+    findings.extend(Facts { stores, ..Facts::default() }.warnings().into_iter().map(Finding::from));
+    findings.extend(lost.iter().take(LOST_LISTED_MAX).map(of_lost_records));
+    findings
+}
+
+/// A trim deletes all earlier records too, so the advice saves those first. It is about the first gap; the next one shows afterwards.
+fn of_lost_records(lost: &LostRecords) -> Finding {
+    let LostRecords { topic, partition, log_start, offsets } = lost;
+    let trim =
+        command_line("sapwood topic trim", topic, &format!("-p {partition} -o {}", offsets.end));
+    let dump = command_line(
+        "sapwood topic dump",
+        topic,
+        &format!("-p {partition} -o start:{} --file FILE", offsets.start),
+    );
+    let save = if *log_start < offsets.start {
+        format!("save the records before them with `{dump}`, and then ")
+    } else {
+        String::new()
+    };
+    let advice = format!(
+        "put the objects back, for example from the bucket's versions. If they are lost for good, {save}run `{trim}`"
+    );
+    Finding::error(
+        format!("records of {topic}-{partition}"),
+        format!("{lost}, and consumers wait there"),
+        Some(advice),
+    )
 }
 
 /// Lets a broker try its store. Each failure names its own remedy.
 async fn probe(admin: &Admin, store: &Store) -> Option<Finding> {
-    let (state, check) = (store.state.as_ref()?, store.subject());
+    let (state, check) = (store.state.as_ref().filter(|state| !state.is_absent)?, store.subject());
     Some(match admin.ask(store.broker, &ProbeStore {}, "test the object store").await {
         Ok(failures) if !failures.is_empty() => Finding::error(check, failures.join("; "), None),
         Ok(_) if state.is_read_only => Finding::ok(check, "is read-only, and can be listed"),

@@ -7,9 +7,10 @@ use client::admin::Resource;
 
 use super::add_partitions::grow;
 use super::replicas::replicate;
-use super::{Selection, require};
+use super::{Selection, require, retention};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
+use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::parse::setting;
 
@@ -33,9 +34,8 @@ pub struct Alter {
     /// Number of replicas of each partition; the topic stays available while new replicas catch up
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     replicas: Option<u16>,
-    /// Only show what would happen
-    #[arg(long)]
-    dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -50,27 +50,46 @@ impl Alter {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
+        if self.confirm.asks()
+            && let Some(loss) =
+                Box::pin(retention::loss(&admin, &view, &topics, &self.configs, &self.unset))
+                    .await?
+        {
+            if self.confirm.dry_run {
+                writeln!(out, "retention would delete {loss}")?;
+            } else {
+                // A change that the brokers refuse needs no question.
+                admin
+                    .alter_configs(&Resource::Topic(topics[0].to_string()), &changes, true)
+                    .await?;
+                self.confirm.ask(
+                    &self.brokers,
+                    &format!("the lower retention deletes {loss}. Change it?"),
+                )?;
+            }
+        }
         let mut outcome = Outcome::default();
         for names in topics.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
             let resources: Vec<_> =
                 names.iter().map(|name| Resource::Topic(name.to_string())).collect();
             for (resource, changed) in resources
                 .iter()
-                .zip(admin.alter_configs_of(&resources, &changes, self.dry_run).await?)
+                .zip(admin.alter_configs_of(&resources, &changes, self.confirm.dry_run).await?)
             {
                 if outcome.note(changed).is_some() {
-                    configs::print_changes(resource, &changes, self.dry_run, out)?;
+                    configs::print_changes(resource, &changes, self.confirm.dry_run, out)?;
                 }
             }
         }
         if let Some(partitions) = self.partitions {
             for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
-                outcome.note(grow(&admin, topic, partitions, self.dry_run, out).await);
+                outcome.note(grow(&admin, topic, partitions, self.confirm.dry_run, out).await);
             }
         }
         if let Some(replicas) = self.replicas {
-            outcome
-                .note(replicate(&admin, &topics, usize::from(replicas), self.dry_run, out).await);
+            outcome.note(
+                replicate(&admin, &topics, usize::from(replicas), self.confirm.dry_run, out).await,
+            );
         }
         outcome.done()
     }

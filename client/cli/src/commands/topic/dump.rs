@@ -13,10 +13,11 @@ use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
 use client::wording::held_back;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
-use protocol::ids::{Offset, TimestampMs};
+use protocol::ids::{Offset, TimestampMs, TopicPartition};
 use tokio::time::Instant;
 
 use super::remaining::{Ends, Remaining};
+use super::selection::chosen;
 use super::stall::Stall;
 use super::{name, require};
 use crate::args::{Codec, OffsetRange, RangeEnd};
@@ -46,6 +47,9 @@ pub struct Dump {
     /// Compression of the file [default: none]
     #[arg(short = 'z', long, value_enum)]
     compression: Option<Codec>,
+    /// Only these partitions
+    #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
+    partitions: Vec<i32>,
     /// Range of each partition to dump, as in `topic consume`: 5:20, -10 for the last ten, @-1h:end [default: start:end]
     #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
     offset: Option<OffsetRange>,
@@ -64,8 +68,9 @@ impl Dump {
         let (admin, name) = (self.brokers.admin()?, name(&self.topic)?);
         let view = require(admin.cluster(), std::slice::from_ref(&name)).await?;
         let topic = &view.topics[&name];
+        let partitions = &chosen(&view, std::slice::from_ref(&name), &self.partitions)?;
         let count = match &self.file {
-            None => self.copy(&admin, topic, out).await?,
+            None => self.copy(&admin, topic, partitions, out).await?,
             Some(path) => {
                 let failed = |error| self.unwritable(&error);
                 // Other users of this machine may have no permission to read the topic.
@@ -75,7 +80,8 @@ impl Dump {
                     .mode(0o600)
                     .open(path)
                     .map_err(failed)?;
-                let count = self.copy(&admin, topic, &mut BufWriter::new(&file)).await?;
+                let count =
+                    self.copy(&admin, topic, partitions, &mut BufWriter::new(&file)).await?;
                 // The topic may be deleted next.
                 file.sync_all().map(|()| count).map_err(failed)?
             }
@@ -89,9 +95,10 @@ impl Dump {
         &self,
         admin: &Admin,
         topic: &Topic,
+        partitions: &[TopicPartition],
         out: &mut (dyn Write + Send),
     ) -> Result<usize, Failure> {
-        let (starts, ends) = self.range(admin, topic).await?;
+        let (starts, ends) = self.range(admin, partitions).await?;
         let matches = self.filter.matcher();
         let mut options = ConsumerOptions {
             fetch_bytes_max: 8 << 20,
@@ -135,11 +142,16 @@ impl Dump {
     }
 
     /// Returns the offsets at which the dump begins and ends. Warns if an open transaction makes it end early.
-    async fn range(&self, admin: &Admin, topic: &Topic) -> Result<(Ends, Ends), Failure> {
-        let mut starts = offsets(admin, topic, OffsetAt::Start, Isolation::ReadCommitted).await?;
+    async fn range(
+        &self,
+        admin: &Admin,
+        partitions: &[TopicPartition],
+    ) -> Result<(Ends, Ends), Failure> {
+        let mut starts =
+            offsets(admin, partitions, OffsetAt::Start, Isolation::ReadCommitted).await?;
         // These come first, so that records that arrive in between do not seem to be held back.
-        let written = offsets(admin, topic, OffsetAt::End, Isolation::ReadUncommitted).await?;
-        let stable = offsets(admin, topic, OffsetAt::End, Isolation::ReadCommitted).await?;
+        let written = offsets(admin, partitions, OffsetAt::End, Isolation::ReadUncommitted).await?;
+        let stable = offsets(admin, partitions, OffsetAt::End, Isolation::ReadCommitted).await?;
         let mut ends = stable.clone();
         let begin = self.offset.and_then(|range| range.begin);
         let since = begin.and_then(|begin| begin.timestamp()).max(self.filter.from);
@@ -208,15 +220,15 @@ impl Dump {
 /// Returns an offset of every partition. Fails if one is unknown, because a dump must not lack a partition.
 async fn offsets(
     admin: &Admin,
-    topic: &Topic,
+    partitions: &[TopicPartition],
     at: OffsetAt,
     isolation: Isolation,
 ) -> Result<Ends, Failure> {
-    let wanted = topic.topic_partitions().map(|of| (of, at)).collect();
+    let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
     let mut listed = admin.list_offsets(&wanted, isolation).await?;
-    let known = topic.topic_partitions().map(|of| {
-        let offset = listed.remove(&of).transpose()?.and_then(|found| found.offset);
-        Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(&of))?))
+    let known = partitions.iter().map(|of| {
+        let offset = listed.remove(of).transpose()?.and_then(|found| found.offset);
+        Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(of))?))
     });
     known.collect()
 }

@@ -12,6 +12,7 @@ use protocol::ids::Offset;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
+use super::uploads;
 use crate::failure::Outcome;
 use crate::output::{counted, shortened};
 
@@ -98,6 +99,25 @@ pub(crate) async fn sizes_on_leaders(
     topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {
     on_leaders(admin, topics).await.into_iter().map(|(of, it)| (of, it.size_bytes)).collect()
+}
+
+/// Like [`sizes_on_leaders`], including the records that only the object store has.
+pub(super) async fn sizes_with_history(
+    admin: &Admin,
+    topics: &[&Topic],
+) -> BTreeMap<TopicPartition, i64> {
+    let mut sizes = sizes_on_leaders(admin, topics).await;
+    for topic in topics {
+        for uploads in uploads::of_topic(admin, topic).await {
+            let Some(remote_bytes) = uploads.remote_bytes else { continue };
+            if uploads.start < uploads.local_start {
+                let partition = PartitionIndex(uploads.partition);
+                let of = TopicPartition { topic: topic.name.clone(), partition };
+                sizes.insert(of, remote_bytes + uploads.lag_bytes);
+            }
+        }
+    }
+    sizes
 }
 
 /// Returns the committed offsets or start offsets of all groups that the user may describe. Groups that cannot be read are left out.

@@ -39,11 +39,11 @@ pub struct Trim {
 }
 
 /// The log start offset of a partition before and after trimming.
-struct Cut {
-    from: Offset,
-    to: Offset,
+pub(super) struct Cut {
+    pub(super) from: Offset,
+    pub(super) to: Offset,
     /// The log end offset.
-    end: Offset,
+    pub(super) end: Offset,
 }
 
 impl Trim {
@@ -130,11 +130,15 @@ impl Trim {
 }
 
 /// Describes what the cuts destroy. The size assumes that the records of a partition are equally large.
-async fn loss(admin: &Admin, view: &ClusterView, cuts: &BTreeMap<TopicPartition, Cut>) -> String {
+pub(super) async fn loss(
+    admin: &Admin,
+    view: &ClusterView,
+    cuts: &BTreeMap<TopicPartition, Cut>,
+) -> String {
     let names = BTreeSet::from_iter(cuts.keys().map(|of| &of.topic));
     let topics =
         Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
-    let sizes = facts::sizes_on_leaders(admin, &topics).await;
+    let sizes = facts::sizes_with_history(admin, &topics).await;
     let offsets = |cut: &Cut| cut.to.get() - cut.from.get();
     let share = |cut: &Cut| offsets(cut) as f64 / (cut.end.get() - cut.from.get()) as f64;
     let bytes: f64 =

@@ -123,8 +123,12 @@ async fn rehearse(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let mut site = Box::pin(start_restored(scene, second, &contents)).await?;
     site.hire_all();
     let before = site.writes();
-    scene.until("the rehearsal takes records", |_| site.has_written_since(&before)).await?;
-    scene.watch(PROMPTLY, |_| false).await?;
+    scene.watch(2 * PROMPTLY, |_| false).await?;
+    ensure!(
+        site.writes() == before,
+        "a rehearsal takes records: {:?} after {before:?}",
+        site.writes()
+    );
     ensure!(!second.world.bucket.has_requested_changes(), "a rehearsal changes the store");
     Ok(())
 }

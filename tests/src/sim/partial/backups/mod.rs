@@ -9,7 +9,7 @@ mod clients;
 mod disasters;
 mod faults;
 mod ledger;
-mod recovery;
+pub(super) mod recovery;
 mod successions;
 
 use std::collections::BTreeMap;

@@ -13,9 +13,10 @@ use engine::metadata::backup::BackupKind;
 use engine::restore::Destination;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
+use platform::Workers;
 use protocol::extension::ClaimBackups;
 use rand::RngExt;
-use server::restore::{self, Request, Source};
+use server::restore::{self, Depth, Request, Source};
 use storage::disk::MemDisk;
 use tokio::time::{Instant, sleep};
 
@@ -34,7 +35,11 @@ use crate::sim::world::World;
 const CHANGES_MAX: u64 = 300;
 
 /// Returns new machines with the same bucket. None runs yet.
-pub(super) fn new_machines(original: &World, nodes: usize, settings: &[String]) -> Stage {
+pub(in crate::sim::partial) fn new_machines(
+    original: &World,
+    nodes: usize,
+    settings: &[String],
+) -> Stage {
     let shape = Shape { roles: vec![Role::Both; nodes], ..Shape::clone(&original.shape) };
     Stage::on(original.elsewhere(shape), settings)
 }
@@ -48,7 +53,8 @@ pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<So
         let source = Box::pin(choose_backup(&stage.world)).await?;
         stage.note(format!("{} is restored", source.name.key()));
         let to = Destination { cluster_id: format!("restored-{number}"), brokers: brokers.clone() };
-        let request = Request { backup: source.name.clone(), to, accepts_loss: false };
+        let request =
+            Request { backup: source.name.clone(), to, accepts_loss: false, downloads: false };
         let mut restores = Vec::new();
         for process in &mut stage.fleet.processes {
             let count = if number == 0 { stage.rng.random_range(0..3) } else { 0 };
@@ -69,7 +75,14 @@ async fn choose_backup(world: &World) -> Result<Source> {
     let (store, mut refusals) = (world.bucket.store_of(MemDisk::new()), Vec::new());
     let names = restore::list(&*store).await?;
     for name in names.iter().rev().filter(|name| name.kind == BackupKind::Consistent) {
-        match Box::pin(Source::open(&*store, name)).await {
+        match Box::pin(Source::open(
+            &*store,
+            &Workers::simulated(|| Duration::ZERO),
+            name,
+            Depth::Listing,
+        ))
+        .await
+        {
             Ok(source) if source.missing.is_empty() => return Ok(source),
             Ok(source) => refusals.extend(source.missing),
             Err(error) => refusals.push(error.to_string()),
@@ -127,11 +140,11 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
 }
 
 /// Claims the backups of a cluster that is gone, so that the sweeps begin again.
-pub(super) async fn claim(stage: &Stage) -> Result<()> {
+pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
     let (admin, limit) = (stage.admin(), Instant::now() + PATIENCE);
     loop {
         let keys = stage.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
-        let request = ClaimBackups { keys, begins_again: false };
+        let request = ClaimBackups { keys, accepts_loss: true };
         // A late backup of the original may appear meanwhile.
         let Err(error) = Box::pin(admin.ask_any(&request, "claim")).await else { return Ok(()) };
         ensure!(Instant::now() < limit, "the backups cannot be claimed: {error}");

@@ -2,6 +2,7 @@
 
 mod contents;
 mod neighbours;
+mod only_copy;
 mod refusals;
 mod transactions;
 

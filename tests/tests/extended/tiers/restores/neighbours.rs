@@ -1,10 +1,12 @@
 //! Several clusters in one store: a rehearsal, an old cluster that returns, and a second restore.
 
+use client::producer::Record;
 use sapwood_tests::fixtures::restores::{restore, try_restore};
 use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
 use sapwood_tests::process::{run_sapwood, wait};
 
 use super::{assert_unchanged, files};
+use crate::tiers::log::Log;
 use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_runs};
 
 #[tokio::test]
@@ -18,13 +20,20 @@ async fn a_rehearsal_changes_no_byte_of_the_store() {
     let log = &rehearsal.log;
     log.assert_has(0..END).await;
 
+    let refusal = log
+        .client()
+        .write([Record::new(Log::topic(), "lost")])
+        .await
+        .expect_err("it has no backups");
+    assert!(format!("{refusal:?}").contains("remote.store.read.only"), "{refusal:?}");
+
     // Any other cluster would now upload and delete.
-    log.write(END..2 * HISTORY);
     log.run("topic alter logs -c local.retention.ms=1");
     log.run("topic trim logs -o 2000 -y");
     log.await_offset(EARLIEST, 2_000);
-    log.await_retention().await;
-    log.assert_has(2_000..2 * HISTORY).await;
+    log.assert_has(2_000..END).await;
+    log.run("topic alter logs -c retention.ms=1 -y");
+    log.await_offset(EARLIEST, END);
     log.run("topic delete logs --purge -y");
     rehearsal.broker.stop().expect("the broker stops");
     assert_unchanged(&folder.root(), &before);
@@ -47,7 +56,7 @@ fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
 }
 
 #[tokio::test]
-async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_claim() {
+async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_discard() {
     let folder = Folder::create();
     let mut old = Tiered::with_tail(&folder);
     old.await_backup();
@@ -69,9 +78,12 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
     }
 
     drop(old);
-    let question = run_sapwood(&new.bootstrap(), "cluster backups claim").expect_err("it asks");
+    // The old cluster has taken backups since the one that was restored.
+    run_sapwood(&new.bootstrap(), "cluster backups claim -y")
+        .expect_err("they may have newer records");
+    let question = run_sapwood(&new.bootstrap(), "cluster backups discard").expect_err("it asks");
     assert!(format!("{question:?}").contains("The newest is "), "{question:?}");
-    new.log.run("cluster backups claim -y");
+    new.log.run("cluster backups discard -y");
     await_runs(&folder, &runs[8..]);
     new.log.assert_has(start..END).await;
 }

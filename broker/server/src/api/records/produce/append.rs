@@ -100,6 +100,13 @@ impl ProduceContext {
             }
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
+        if broker.partitions.is_rehearsal() {
+            let message = "this broker takes no records, because remote.store.read.only=true prevents their backup";
+            return Err(Refused {
+                message: Some(message.into()),
+                ..ErrorCode::PolicyViolation.into()
+            });
+        }
         if over_quota.is_some()
             && partition.leader().is_ok()
             && !(only_deletes && partition.log().config().compact)

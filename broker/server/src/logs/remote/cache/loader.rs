@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::machine::Instant;
+use engine::metadata::SpanRange;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use platform::{StoreError, StoreErrorKind};
+use platform::{Store, StoreError, StoreErrorKind};
 use storage::remote::{RunIndex, RunName};
 use tokio::time::sleep;
 
@@ -127,18 +128,13 @@ async fn complete(partitions: &Partitions, remote: &Remote, key: Key, load: Load
             let decoded = partitions.services.platform.workers.run(move || load.decode(bytes));
             Some(decoded.await.unwrap_or_else(|panic| Err(panic.to_string())))
         }
-        Err(error) if error.kind == StoreErrorKind::NotFound => {
-            let (topics, (topic, index)) = (partitions.registry.topics(), name.partition);
-            if let Some(hosted) = topics.by_id(topic).and_then(|it| it.partition(index)) {
-                remote.uploads.want_listing(hosted);
-            }
-            Some(Err(error.message))
-        }
+        Err(error) if error.kind == StoreErrorKind::NotFound => Some(Err(error.message)),
         // The bucket has logged it.
         Err(_) => None,
     };
     if let Some(Err(problem)) = &decoded {
         cache.note_missing(&name.key(), problem);
+        remote.uploads.note_damage(SpanRange::of_run(&name));
     }
     let now = cache.clock.instant();
     let (content, bytes) = decoded.and_then(Result::ok).unwrap_or((Content::Failed(now), 0));

@@ -73,15 +73,18 @@ impl Writer<'_> {
             if content.directory.0.is_empty() {
                 continue;
             }
-            let (chain, directory) = (self.tails.lock().chain, content.directory.encode());
-            let name = TailName {
-                chain,
-                node: services.node_id,
-                number: services.platform.random.seed(),
-                directory_bytes: directory.len() as u32,
-            };
             let mut parts = content.pieces;
-            parts.insert(0, directory);
+            parts.insert(0, content.directory.encode());
+            let chain = self.tails.lock().chain;
+            let node = services.node_id;
+            let number = services.platform.random.seed();
+            let hashed = parts.clone();
+            let named = services
+                .platform
+                .workers
+                .run(move || TailName::of(chain, node, number, &hashed))
+                .await;
+            let Ok(name) = named else { break };
             self.uploader.put(&name.key(), parts).await?;
             self.tails.lock().add(name, &content.directory);
         }

@@ -28,6 +28,11 @@ impl Budget {
     /// Waits until an object of this size may be read and written.
     pub(super) async fn reserve(&self, partitions: &Partitions, bytes: u64) -> SemaphorePermit<'_> {
         self.pace(partitions, bytes).await;
+        self.reserve_memory(bytes).await
+    }
+
+    /// Waits until an object of this size fits into the memory.
+    pub(super) async fn reserve_memory(&self, bytes: u64) -> SemaphorePermit<'_> {
         let reserved = self.memory.acquire_many(bytes.min(BUDGET_BYTES.into()) as u32).await;
         reserved.expect("the semaphore is never closed")
     }

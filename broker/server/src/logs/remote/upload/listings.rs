@@ -1,37 +1,40 @@
 //! Listings: a leader learns from the store which runs earlier leaders have uploaded.
+//!
+//! Retention needs all of them, which may take minutes. A reader needs only a few, so it *seeks*: a binary search through the pages.
 
+use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use config::TopicConfig;
-use futures::future::join_all;
-use platform::Object;
+use engine::metadata::SpanRange;
+use engine::partition::Seek;
+use futures::future::{join, join_all};
+use platform::{Cursor, Retries, Store, StoreError};
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::remote::RunName;
 use tokio::time::Instant;
 
+use super::Uploader;
 use super::backoff::Backoff;
 use super::queue::Queue;
-use super::{TICK, Uploader};
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
-use crate::logs::hosted::{HostedPartition, Key, Partition};
+use crate::logs::hosted::{HostedPartition, Partition};
 
-/// The number of partitions that are listed at once.
+/// The number of partitions that are listed at once, and the number of seeks beside them.
 const WORKERS: usize = 8;
 
 /// The partitions that wait for a listing.
 #[derive(Debug, Default)]
 pub(super) struct Listings {
-    wanted: Queue,
+    /// Those that need all pages.
+    pub(super) wanted: Queue,
+    /// Those whose readers wait for a seek.
+    pub(super) sought: Queue,
     pub(super) backoff: Backoff,
 }
 
 impl Listings {
-    pub(super) fn want(&self, key: Key) {
-        self.wanted.push(key);
-    }
-
     pub(super) fn is_failing(&self) -> bool {
         self.backoff.is_failing()
     }
@@ -44,76 +47,146 @@ pub(super) fn is_needed(partition: &Partition, config: &TopicConfig) -> bool {
     needs_runs && partition.tier().is_some_and(|tier| !tier.is_listed() && !tier.log().is_compacted)
 }
 
-impl Partitions {
-    /// Forgets all runs, because the bucket may have been emptied. It takes no lock, so a stuck disk cannot exempt a partition.
-    pub(crate) fn forget_listings(&self) {
-        for hosted in self.registry.partitions() {
-            hosted.has_void_listing.store(true, Ordering::Relaxed);
-            hosted.review_for(Chore::Upload);
-        }
-    }
-}
-
-impl HostedPartition {
-    /// Carries out [`Partitions::forget_listings`] for a locked partition. That must precede each offload.
-    pub(in crate::logs) fn drop_void_listing(&self, partition: &mut Partition) {
-        if self.has_void_listing.swap(false, Ordering::Relaxed) {
-            partition.forget_listing();
-            self.review_for(Chore::Upload);
-        }
-    }
-}
-
 /// Runs until it is aborted.
 pub(super) async fn run(uploader: Uploader) {
-    let workers = Vec::from_iter((0..WORKERS).map(|_| work(&uploader)));
-    join_all(workers).await;
+    let listers = Vec::from_iter((0..WORKERS).map(|_| list_partitions(&uploader)));
+    let seekers = Vec::from_iter((0..WORKERS).map(|_| serve_seeks(&uploader)));
+    join(join_all(listers), join_all(seekers)).await;
 }
 
-async fn work(uploader: &Uploader) {
-    let Uploader { partitions, remote } = uploader;
-    let Listings { wanted, backoff } = &remote.uploads.listings;
+async fn list_partitions(uploader: &Uploader) {
+    let listings = &uploader.remote.uploads.listings;
     loop {
-        let claim = wanted.next().await;
-        backoff.wait().await;
-        // A wrong bucket, or a folder that is not mounted, would look as if all runs were missing.
-        while !remote.bucket.is_own() {
-            partitions.ticks.wait(TICK).await;
-        }
-        let Some((hosted, _)) = partitions.hosted_with_config(claim.key) else { continue };
-        if let Some(request) = request(&hosted) {
-            let listed = remote.bucket.list(&RunName::prefix(claim.key)).await;
-            let Some(objects) = listed.ok().filter(|_| remote.bucket.is_own()) else {
-                backoff.fail(Instant::now(), partitions.services.platform.random.seed());
-                claim.requeue();
-                continue;
-            };
-            backoff.succeed();
-            let held = Arc::clone(&hosted);
-            partitions.round(move |partitions| note(partitions, &held, request, &objects)).await;
+        let claim = listings.wanted.next().await;
+        listings.backoff.wait().await;
+        uploader.await_own_bucket().await;
+        let Some((hosted, _)) = uploader.partitions.hosted_with_config(claim.key) else { continue };
+        if Box::pin(list_all(uploader, &hosted)).await.is_err() {
+            claim.requeue();
+            continue;
         }
         drop(claim);
         hosted.review_for(Chore::Upload);
     }
 }
 
+async fn list_all(uploader: &Uploader, hosted: &Arc<HostedPartition>) -> Result<(), StoreError> {
+    let Some((epoch, as_of)) = epoch_and_end(hosted) else { return Ok(()) };
+    let mut next = list_page(uploader, hosted, epoch, &Cursor::Start, Retries::NONE).await?;
+    while let Some(cursor) = next {
+        if epoch_and_end(hosted).is_none_or(|(current, _)| current != epoch) {
+            return Ok(());
+        }
+        // Giving up would waste the earlier pages.
+        next = list_page(uploader, hosted, epoch, &cursor, Retries::MANY).await?;
+    }
+    let Ok(mut partition) = hosted.lock_briefly() else { return Ok(()) };
+    if uploader.remote.bucket.is_own() {
+        partition.finish_listing(epoch, as_of);
+    }
+    drop(partition);
+    uploader.partitions.want_retention();
+    Ok(())
+}
+
 /// Returns the leader epoch, and the end of the runs that a listing will show.
-fn request(hosted: &HostedPartition) -> Option<(LeaderEpoch, Offset)> {
+fn epoch_and_end(hosted: &HostedPartition) -> Option<(LeaderEpoch, Offset)> {
     let partition = hosted.lock_briefly().ok()?;
     Some((partition.leader().ok()?.epoch(), partition.tier()?.log().end()))
 }
 
-fn note(
-    partitions: &Partitions,
-    hosted: &HostedPartition,
-    (epoch, as_of): (LeaderEpoch, Offset),
-    objects: &[Object],
-) {
-    let names = objects.iter().filter_map(|object| RunName::parse(&object.key));
-    let runs = names.filter(|name| name.partition == hosted.key()).map(|name| name.run).collect();
-    if let Ok(mut partition) = hosted.lock_briefly() {
-        partition.note_listing(epoch, as_of, runs);
-        hosted.upload.note_listing();
+/// Gives the leader the runs in one page. Returns the beginning of the next one.
+async fn list_page(
+    uploader: &Uploader,
+    hosted: &Arc<HostedPartition>,
+    epoch: LeaderEpoch,
+    cursor: &Cursor,
+    retries: Retries,
+) -> Result<Option<Cursor>, StoreError> {
+    let Uploader { partitions, remote } = uploader;
+    let backoff = &remote.uploads.listings.backoff;
+    let prefix = RunName::prefix(hosted.key());
+    let listed = retries.run(|| remote.bucket.list(&prefix, cursor)).await;
+    let page = listed.inspect_err(|_| {
+        backoff.fail(Instant::now(), partitions.services.platform.random.seed())
+    })?;
+    backoff.succeed();
+    let hosted = Arc::clone(hosted);
+    let note = move |_: &Partitions| {
+        let names = page.objects.iter().filter_map(|object| RunName::parse(&object.key));
+        let runs =
+            names.filter(|name| name.partition == hosted.key()).map(|name| name.run).collect();
+        // A page that is dropped would look like missing runs, so this waits for the lock.
+        if let Ok(mut partition) = hosted.lock() {
+            partition.unnoticed().note_runs(epoch, runs);
+        }
+    };
+    partitions.round(note).await;
+    Ok(page.next)
+}
+
+async fn serve_seeks(uploader: &Uploader) {
+    let listings = &uploader.remote.uploads.listings;
+    loop {
+        let claim = listings.sought.next().await;
+        listings.backoff.wait().await;
+        uploader.await_own_bucket().await;
+        let Some((hosted, _)) = uploader.partitions.hosted_with_config(claim.key) else { continue };
+        if let Some(wanted) = hosted.upload.take_seek() {
+            // After a failure, the reader asks again.
+            drop(Box::pin(seek(uploader, &hosted, wanted)).await);
+        }
     }
-    partitions.want_retention();
+}
+
+/// Lists pages until the leader knows the runs that a reader needs, or the store has turned out to lack them.
+async fn seek(
+    uploader: &Uploader,
+    hosted: &Arc<HostedPartition>,
+    wanted: Seek,
+) -> Result<(), StoreError> {
+    let Some((epoch, _)) = epoch_and_end(hosted) else { return Ok(()) };
+    let mut previous = None;
+    let mut has_tried_start = false;
+    while let Some(range) = search_range(hosted, wanted) {
+        let is_stuck = previous.replace(range.clone()).is_some_and(|before| before == range);
+        if is_stuck && has_tried_start {
+            give_up(uploader, hosted, wanted);
+            break;
+        }
+        // If the last page has not narrowed the range, then no run begins in its upper half.
+        has_tried_start = is_stuck;
+        let cursor = if !is_stuck {
+            Cursor::After(RunName::key_before(
+                hosted.key(),
+                Offset(range.start.get().midpoint(range.end.get() - 1)),
+            ))
+        } else if is_log_start(hosted, range.start) {
+            // The log may start within its first run.
+            Cursor::Start
+        } else {
+            Cursor::After(RunName::key_before(hosted.key(), range.start))
+        };
+        list_page(uploader, hosted, epoch, &cursor, Retries::NONE).await?;
+    }
+    Ok(())
+}
+
+fn search_range(hosted: &HostedPartition, wanted: Seek) -> Option<Range<Offset>> {
+    hosted.lock_briefly().ok()?.tier()?.search_range(wanted)
+}
+
+fn is_log_start(hosted: &HostedPartition, offset: Offset) -> bool {
+    hosted.lock_briefly().is_ok_and(|partition| partition.offsets().start == offset)
+}
+
+/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing proves that a run is missing.
+fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
+    hosted.upload.note_failed_seek();
+    let Seek::Offset(offset) = wanted else { return };
+    let Ok(partition) = hosted.lock_briefly() else { return };
+    let Some(tier) = partition.tier().filter(|tier| tier.is_listed()) else { return };
+    if let Some(span) = tier.gap_at(offset) {
+        uploader.remote.uploads.note_damage(SpanRange { partition: hosted.key(), span });
+    }
 }

@@ -1,6 +1,6 @@
 //! The conditions of the store for an offload, after which it has the only copy of some records.
 
-use std::time::Duration;
+use std::ops::Range;
 
 use config::TopicConfig;
 use engine::partition::{Circumstances, Offload};
@@ -10,24 +10,23 @@ use super::is_uploaded;
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 
-/// The least time for which a listing is valid. It must last until the next round of retention or of disk pressure.
-const VALIDITY_MIN: Duration = Duration::from_secs(10);
-
 impl Partitions {
-    /// Returns whether an offload must wait for a listing, and asks for one if so. Blocks.
-    pub(in crate::logs) fn lists_before_offload(
+    /// Offloads the records of a leader as far as their runs are confirmed, and asks for the confirmation of the others. Returns the
+    /// offsets that have left the disk. Blocks.
+    pub(in crate::logs) fn offload_confirmed(
         &self,
-        (hosted, partition): (&HostedPartition, &Partition),
+        (hosted, partition): (&HostedPartition, &mut Partition),
         reason: Offload,
         circumstances: &Circumstances,
-    ) -> bool {
-        let Some(remote) = &self.remote else { return false };
-        let must_list = self.has_outdated_runs((hosted, partition))
-            && partition.wanted_offload(reason, circumstances) > partition.offsets().local_start;
-        if must_list {
-            remote.uploads.listings.want(hosted.key());
+    ) -> Range<Offset> {
+        let epoch = partition.leader().map(|leader| leader.epoch());
+        let confirmed = epoch.map_or(Offset::ZERO, |epoch| hosted.upload.confirmed_end(epoch));
+        let offloaded = partition.offload(reason, circumstances, confirmed);
+        if let Some(remote) = self.remote.as_ref().filter(|_| !offloaded.unconfirmed.is_empty()) {
+            hosted.upload.set_confirmation_target(offloaded.unconfirmed.end);
+            remote.uploads.confirmations.wanted.push(hosted.key());
         }
-        must_list
+        offloaded.removed
     }
 
     /// Returns the local start that a leader can reach soon. That includes the records without a run while the store works, unless space
@@ -38,10 +37,18 @@ impl Partitions {
         config: &TopicConfig,
         circumstances: &Circumstances,
     ) -> Offset {
-        let (local_start, covered) = (partition.offsets().local_start, partition.offloadable());
+        let local_start = partition.offsets().local_start;
         let Some(remote) = &self.remote else { return local_start };
-        if remote.uploads.has_failed_listing() && self.has_outdated_runs((hosted, partition)) {
+        if remote.uploads.confirmations.backoff.is_failing() {
             return local_start;
+        }
+        let mut covered = partition.offloadable();
+        if let Some(tier) = partition.tier() {
+            let image = self.image();
+            let mut damaged = image.remote().damage().in_log(hosted.key(), tier.log());
+            if let Some(range) = damaged.find(|range| range.span.end > local_start) {
+                covered = covered.min(range.span.first.max(local_start));
+            }
         }
         let expects_uploads = remote.bucket.takes_uploads()
             && !remote.uploads.backoff.is_failing()
@@ -50,15 +57,5 @@ impl Partitions {
             && partition.log().suspect_from().is_none()
             && partition.tier().is_none_or(|tier| covered >= tier.log().end());
         if expects_uploads && !circumstances.is_space_short { Offset(i64::MAX) } else { covered }
-    }
-
-    /// Returns whether a leader has runs that it has not seen for `remote.sweep.interval.ms`. Someone may have deleted them since.
-    pub(super) fn has_outdated_runs(
-        &self,
-        (hosted, partition): (&HostedPartition, &Partition),
-    ) -> bool {
-        let validity = self.config().remote.sweep_interval.max(VALIDITY_MIN);
-        partition.tier().is_some_and(|tier| !tier.log().spans.is_empty())
-            && !hosted.upload.has_seen_runs_within(validity)
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use config::TopicConfig;
-use engine::partition::{PendingRecords, Upload};
+use engine::partition::{PendingRecords, Seek, Upload};
 use parking_lot::Mutex;
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::time::Instant;
@@ -20,8 +20,11 @@ const READ_PAUSE: Duration = Duration::from_secs(5);
 /// with old timestamps would cause a PUT after each commit.
 const AWAITED_PAUSE: Duration = Duration::from_secs(30);
 
-/// The pause between two listings that readers ask for.
-const LISTING_PAUSE: Duration = Duration::from_secs(10);
+/// The pause after a seek that has found nothing. Consumers of a missing run retry without end.
+const SEEK_PAUSE: Duration = Duration::from_secs(10);
+
+/// The time for which a confirmation allows offloads. It must last until the next round of retention or of disk pressure.
+const CONFIRMATION_VALIDITY: Duration = Duration::from_secs(30);
 
 /// The facts that a leader remembers between two examinations. It is empty on other replicas. No other lock is taken under its own.
 #[derive(Debug, Default)]
@@ -38,10 +41,24 @@ struct Notes {
     failed_at: Option<Instant>,
     /// The last small run that a deletion has waited for.
     hurried_at: Option<Instant>,
-    /// The last request of a reader for a listing.
-    listed_at: Option<Instant>,
-    /// The time since which the store has shown each known run: that of the last listing, or else of the first upload.
-    runs_seen_at: Option<Instant>,
+    /// The runs that a reader has last waited for.
+    seek: Option<Seek>,
+    /// The last seek that has found nothing.
+    seek_failed_at: Option<Instant>,
+    /// The offset up to which an offload waits for confirmed runs.
+    confirmation_target: Offset,
+    confirmation: Option<Confirmation>,
+    /// The last full copy of a compacted log for the sake of `max.compaction.lag.ms`.
+    copied_at: Option<Instant>,
+}
+
+/// The runs from the local start up to `end`, which a leader has read back intact, one after the other.
+#[derive(Clone, Copy, Debug)]
+struct Confirmation {
+    epoch: LeaderEpoch,
+    end: Offset,
+    /// The time at which it has read the last one.
+    at: Instant,
 }
 
 /// The moment at which the oldest pending record was first seen.
@@ -79,27 +96,42 @@ impl UploadProgress {
         self.with(|notes| notes.hurried_at = Some(Instant::now()));
     }
 
-    pub(super) fn note_upload(&self) {
-        self.with(|notes| _ = notes.runs_seen_at.get_or_insert_with(Instant::now));
-    }
-
-    pub(super) fn note_listing(&self) {
-        self.with(|notes| notes.runs_seen_at = Some(Instant::now()));
-    }
-
-    pub(super) fn has_seen_runs_within(&self, time: Duration) -> bool {
-        self.with(|notes| !rest_of(time, notes.runs_seen_at).is_zero())
-    }
-
-    /// Returns whether a reader may cause a listing now. If so, the next one must wait.
-    pub(super) fn may_list_again(&self) -> bool {
+    /// Notes the runs that a reader needs. Returns false if a seek has just failed.
+    pub(super) fn want_seek(&self, seek: Seek) -> bool {
         self.with(|notes| {
-            let may = rest_of(LISTING_PAUSE, notes.listed_at).is_zero();
-            if may {
-                notes.listed_at = Some(Instant::now());
-            }
-            may
+            notes.seek = Some(seek);
+            rest_of(SEEK_PAUSE, notes.seek_failed_at).is_zero()
         })
+    }
+
+    pub(super) fn take_seek(&self) -> Option<Seek> {
+        self.with(|notes| notes.seek.take())
+    }
+
+    pub(super) fn note_failed_seek(&self) {
+        self.with(|notes| notes.seek_failed_at = Some(Instant::now()));
+    }
+
+    pub(super) fn set_confirmation_target(&self, target: Offset) {
+        self.with(|notes| notes.confirmation_target = target);
+    }
+
+    pub(super) fn confirmation_target(&self) -> Offset {
+        self.with(|notes| notes.confirmation_target)
+    }
+
+    pub(super) fn note_confirmed(&self, epoch: LeaderEpoch, end: Offset) {
+        self.with(|notes| {
+            notes.confirmation = Some(Confirmation { epoch, end, at: Instant::now() })
+        });
+    }
+
+    /// Returns the offset up to which this leader has just read its runs back, or 0.
+    pub(super) fn confirmed_end(&self, epoch: LeaderEpoch) -> Offset {
+        let confirmation = self.0.lock().as_ref().and_then(|notes| notes.confirmation);
+        let valid =
+            confirmation.filter(|it| it.epoch == epoch && it.at.elapsed() < CONFIRMATION_VALIDITY);
+        valid.map_or(Offset::ZERO, |it| it.end)
     }
 
     fn with<T>(&self, work: impl FnOnce(&mut Notes) -> T) -> T {
@@ -130,7 +162,43 @@ impl Partitions {
         if !self.dirs[hosted.log_dir()].is_responsive() {
             return Verdict::Wait(READ_PAUSE);
         }
-        self.judge_upload(hosted, config).unwrap_or(Verdict::Wait(READ_PAUSE))
+        let verdict = self.judge_upload(hosted, config).unwrap_or(Verdict::Wait(READ_PAUSE));
+        match (verdict, self.purge_obsolete_values(hosted, config)) {
+            (_, Some(Duration::ZERO)) => Verdict::Wait(Duration::ZERO),
+            (Verdict::Nothing, Some(copy)) => Verdict::Wait(copy),
+            (Verdict::Wait(run), Some(copy)) => Verdict::Wait(run.min(copy)),
+            _ => verdict,
+        }
+    }
+
+    /// Copies a compacted log again if its runs have values that the cleaner has removed, at most once in `max.compaction.lag.ms`.
+    /// Returns the time until that copy, if it needs one.
+    fn purge_obsolete_values(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+    ) -> Option<Duration> {
+        if !config.cleanup_policy.compact
+            || config.max_compaction_lag_ms == i64::MAX
+            || !self.backs_up(hosted, config)
+        {
+            return None;
+        }
+        let mut partition = hosted.lock_briefly().ok()?;
+        let notes = hosted.upload.with(|notes| *notes);
+        let stored_bytes =
+            partition.tier().filter(|tier| !tier.is_copying())?.log().generation.bytes;
+        if stored_bytes == 0 || stored_bytes + notes.lag_bytes <= partition.log().size_bytes() {
+            return None;
+        }
+        let lag_max = Duration::from_millis(config.max_compaction_lag_ms.unsigned_abs());
+        let wait = rest_of(lag_max.max(self.config().remote.backup_interval), notes.copied_at);
+        if wait.is_zero() {
+            partition.replace_runs();
+            hosted.upload.with(|notes| notes.copied_at = Some(Instant::now()));
+        }
+        // The agenda adds it to a date.
+        Some(wait.min(PendingRecords::AGE_MAX))
     }
 
     fn judge_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> io::Result<Verdict> {

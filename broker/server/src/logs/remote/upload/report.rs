@@ -34,6 +34,15 @@ impl Partitions {
         described
     }
 
+    /// Returns whether this broker leads a partition with records that only the store has. Blocks.
+    pub(crate) fn leads_a_history(&self) -> bool {
+        let image = self.image();
+        let mut hosted = image.remote().logs().filter_map(|(key, _)| self.hosted_with_config(*key));
+        hosted.any(|(hosted, _)| {
+            self.observe(&hosted).is_some_and(|partition| partition.has_history())
+        })
+    }
+
     fn uploads_of(
         &self,
         hosted: &HostedPartition,
@@ -52,11 +61,20 @@ impl Partitions {
             }
             Some(_) => None,
         };
+        let offsets = partition.offsets();
+        let image = self.image();
+        let history = tier.filter(|tier| tier.log().may_have_history());
+        let damaged = history
+            .and_then(|tier| image.remote().damage().in_log(hosted.key(), tier.log()).next());
+        let lost = damaged.map(|range| range.span).filter(|span| span.first < offsets.local_start);
         Some(PartitionUploads {
+            start: offsets.start.get(),
+            lost_start: lost.map(|span| span.first.get()),
+            lost_end: lost.map(|span| span.end.min(offsets.local_start).get()),
             topic: hosted.id.topic.to_string(),
             partition: hosted.id.partition.get(),
             is_backed_up,
-            local_start: partition.offsets().local_start.get(),
+            local_start: offsets.local_start.get(),
             remote_end: tier.map(|tier| tier.log().end().get()),
             local_bytes: local_bytes as i64,
             remote_bytes: remote_bytes.map(|bytes| bytes as i64),

@@ -2,15 +2,16 @@
 //!
 //! A run is a copy in memory, so a slow store keeps no file alive.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use engine::partition::Upload;
 use futures::stream::{FuturesUnordered, StreamExt};
 use protocol::batch::RecordBatch;
-use protocol::ids::{LeaderEpoch, Offset};
-use storage::log::{AbortedSearch, ReadLimits, ReadPlan};
-use storage::remote::{Run, RunIndex, RunName, verified_batches};
+use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
+use storage::log::{ReadLimits, ReadPlan};
+use storage::remote::{Run, RunIndex, RunName, SpanId, verified_batches};
 
 use super::progress::Verdict;
 use super::{TICK, Uploader};
@@ -18,7 +19,7 @@ use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::damage::read_checks::Scrutiny;
 use crate::logs::damage::repair::has_source;
-use crate::logs::hosted::HostedPartition;
+use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::reads::load_cold;
 use crate::scheduling::Tenant;
 
@@ -33,13 +34,15 @@ pub(in crate::logs::remote) const TENANT: &str = "(uploads)";
 
 /// Checked batches of a log.
 #[derive(Debug, Default)]
-struct Records {
+pub(super) struct Records {
     pieces: Vec<Bytes>,
     /// The batches in those pieces.
     batches: Vec<RecordBatch>,
     bytes: u64,
     /// The end of the last batch, or of a gap that follows it.
     end: Option<Offset>,
+    /// The time in the name of their run, if they already had one.
+    pub(super) youngest: Option<TimestampMs>,
 }
 
 /// Runs until it is aborted.
@@ -81,9 +84,16 @@ impl Uploader {
         let bytes_max = if upload.is_repeated { u64::MAX } else { object_bytes };
         let _reserved = self.reserve(pending_bytes.min(bytes_max)).await;
 
-        let records = read(partitions, hosted, upload, bytes_max).await;
-        let (held, wanted) = (Arc::clone(hosted), *upload);
-        let packed = partitions.blocking(move |it| pack(it, &held, &wanted, records)).await;
+        let records =
+            read(partitions, hosted, upload.from..upload.up_to, upload.is_compacted, bytes_max)
+                .await;
+        let held = Arc::clone(hosted);
+        let wanted = *upload;
+        let random = partitions.services.platform.random.seed();
+        let choose_span =
+            move |partition: &mut Partition, end| partition.begin_upload(&wanted, end, random);
+        let packed =
+            partitions.blocking(move |it| pack(it, &held, wanted.from, records, choose_span)).await;
         let Ok(Some((name, parts))) = packed else {
             hosted.upload.note_failed_read();
             return;
@@ -91,7 +101,6 @@ impl Uploader {
         if self.put(&name.key(), parts).await.is_err() {
             return;
         }
-        hosted.upload.note_upload();
         if upload.is_awaited && name.run.bytes < object_bytes {
             hosted.upload.note_hurried_run();
         }
@@ -103,24 +112,29 @@ impl Uploader {
     }
 }
 
-/// Reads the records of an upload until they have `bytes_max`. Stops early at records that cannot be read.
-async fn read(
+/// Reads the records of a run until they have `bytes_max`. Stops early at records that cannot be read.
+pub(super) async fn read(
     partitions: &Arc<Partitions>,
     hosted: &Arc<HostedPartition>,
-    upload: &Upload,
+    offsets: Range<Offset>,
+    is_compacted: bool,
     bytes_max: u64,
 ) -> Records {
     let tenant = Tenant::Principal(TENANT.into());
-    let (mut records, mut from) = (Records::default(), upload.from);
-    while from < upload.up_to && records.bytes < bytes_max {
+    let mut records = Records::default();
+    let mut from = offsets.start;
+    // The run of a history has only one leader epoch, so that the names of the runs tell where each epoch ends.
+    let epoch_end = next_epoch_start(hosted, from).filter(|_| !is_compacted);
+    let up_to = epoch_end.map_or(offsets.end, |end| end.min(offsets.end));
+    while from < up_to && records.bytes < bytes_max {
         let max_bytes = PIECE_BYTES.min(bytes_max - records.bytes) as usize;
-        let limits = ReadLimits { max_bytes, up_to: upload.up_to, at_least_one: true };
+        let limits = ReadLimits { max_bytes, up_to, at_least_one: true };
         let Some(plan) = plan(hosted, from, limits) else { break };
         let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
         let held = Arc::clone(hosted);
-        if upload.is_compacted && loaded.is_empty() {
+        if is_compacted && loaded.is_empty() {
             if partitions.blocking(move |_| is_gap(&held, from, limits)).await.unwrap_or(false) {
-                records.end = Some(upload.up_to);
+                records.end = Some(up_to);
             }
             break;
         }
@@ -138,6 +152,17 @@ async fn read(
         from = end;
     }
     records
+}
+
+fn next_epoch_start(hosted: &HostedPartition, after: Offset) -> Option<Offset> {
+    let partition = hosted.lock_briefly().ok()?;
+    partition
+        .log()
+        .epochs()
+        .starts()
+        .iter()
+        .map(|epoch| epoch.start_offset)
+        .find(|start| *start > after)
 }
 
 fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Box<ReadPlan>> {
@@ -176,38 +201,32 @@ fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
     expected.any(|(offset, batch)| batch.header().base_offset > offset)
 }
 
-/// Begins the run with these records, and returns its name and its content. Returns `None` if the upload is outdated, or the log
-/// cannot be read. Blocks.
-fn pack(
+/// Returns the name and the content of the run with these records. `choose_span` gets the locked partition and the end of the run, and
+/// returns `None` if the run is outdated. So does this function then, or if the log cannot be read. Blocks.
+pub(super) fn pack(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
-    upload: &Upload,
+    first: Offset,
     records: Records,
+    choose_span: impl FnOnce(&mut Partition, Offset) -> Option<SpanId>,
 ) -> Option<(RunName, Vec<Bytes>)> {
-    let (run, search) = begin(partitions, hosted, upload, &records)?;
-    let Ok(aborted) = search.run(run.end) else {
-        partitions.read_checks.suspect(hosted, Some(run.first));
+    let end = records.end?;
+    let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
+    let youngest = records.youngest.or(largest.filter(|time| time.get() >= 0));
+    let youngest = youngest.unwrap_or_else(|| partitions.services.peers.date());
+    let mut partition = hosted.lock_briefly().ok()?;
+    let span = choose_span(&mut partition, end)?;
+    let last_epoch = partition.log().epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
+    let search = partition.log().aborted_from(first);
+    drop(partition);
+
+    let Ok(aborted) = search.run(end) else {
+        partitions.read_checks.suspect(hosted, Some(first));
         return None;
     };
+    let run = Run { span, first, end, last_epoch, youngest, bytes: records.bytes };
     let name = RunName { partition: hosted.key(), run };
     let mut parts = records.pieces;
     parts.push(RunIndex::build(&name, &records.batches, aborted).encode());
     Some((name, parts))
-}
-
-fn begin(
-    partitions: &Partitions,
-    hosted: &HostedPartition,
-    upload: &Upload,
-    records: &Records,
-) -> Option<(Run, AbortedSearch)> {
-    let (first, end, services) = (upload.from, records.end?, &partitions.services);
-    let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
-    let youngest = largest.filter(|time| time.get() >= 0).unwrap_or_else(|| services.peers.date());
-    let mut partition = hosted.lock_briefly().ok()?;
-    let span = partition.begin_upload(upload, end, services.platform.random.seed())?;
-    let log = partition.log();
-    let last_epoch = log.epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
-    let run = Run { span, first, end, last_epoch, youngest, bytes: records.bytes };
-    Some((run, log.aborted_from(first)))
 }

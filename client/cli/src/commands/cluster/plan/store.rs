@@ -20,6 +20,10 @@ const RUN_BYTES: f64 = 32.0 * MIB;
 const BACKUP_SECONDS: f64 = 60.0;
 /// The kept backups hold on to the writes of up to this time, beyond the retention.
 const KEPT_SECONDS: f64 = 2.0 * DAY_SECONDS;
+/// The objects in one page of a listing.
+const PAGE_OBJECTS: f64 = 1_000.0;
+/// The reads that cost as much as one request that writes or lists, at all three clouds.
+const READS_PER_WRITE: f64 = 12.5;
 
 /// The remark below a plan with prices.
 pub(super) const ASSUMPTIONS: &str = "note: the prices are assumptions, and leave out machines and traffic\n  \
@@ -68,6 +72,7 @@ impl Plan {
             format!("{write} × ({seconds} s + {KEPT_SECONDS} s that backups keep)"),
         );
         let requests = requests(sheet, totals, brokers, tail);
+        let checks = self.checks(sheet, totals, tail);
         let price_of = |disk: Amount| disk.value * f64::from(brokers) / TB * disk_price;
         let each = format!("{} × ${disk_price}/TB", counted(brokers.into(), "broker"));
         sheet.step(
@@ -77,10 +82,24 @@ impl Plan {
         );
         sheet.step(
             "price_with_store",
-            Unit::Dollars.of(price_of(disk) + remote.value / TB * store_price + requests.value / 1e6 * request_price),
-            format!("{disk} × {each} + {remote} × ${store_price}/TB + {requests} × ${request_price}/million (assumed prices)"),
+            Unit::Dollars.of(price_of(disk) + remote.value / TB * store_price + (requests.value + checks.value) / 1e6 * request_price),
+            format!("{disk} × {each} + {remote} × ${store_price}/TB + ({requests} + {checks}) × ${request_price}/million (assumed prices)"),
         );
         Ok(())
+    }
+
+    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly sweep lists all runs.
+    /// The scrub reads each of them once a month, and a leader reads it before its records leave the disks.
+    fn checks(&self, sheet: &mut Sheet, totals: &Totals, tail: Option<Duration>) -> Amount {
+        let new_runs = runs_per_month(totals, tail);
+        let runs = new_runs * (self.retention.0.as_secs_f64() + KEPT_SECONDS) / MONTH_SECONDS;
+        let pages = Unit::Count.of((runs / PAGE_OBJECTS).ceil() * MONTH_SECONDS / HOUR_SECONDS);
+        let reads = Unit::Count.of(runs + tail.map_or(0.0, |_| new_runs));
+        sheet.step(
+            "store_checks",
+            Unit::Count.of(pages.value + reads.value / READS_PER_WRITE),
+            format!("{pages} pages of listings + {reads} reads of runs ÷ {READS_PER_WRITE} (a read costs less), in 30 days"),
+        )
     }
 
     /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the tail.
@@ -97,12 +116,8 @@ impl Plan {
 
 /// Computes the requests of a month that write or list. Reads cost far less, and consumers that keep up cause none.
 fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Duration>) -> Amount {
-    let Totals { write, partitions, .. } = *totals;
-    let rate = write.value / partitions.value;
-    // A run is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
-    let due = (RUN_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
-    let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
-    let runs = Unit::Count.of(partitions.value * MONTH_SECONDS / due);
+    let write = totals.write;
+    let runs = Unit::Count.of(runs_per_month(totals, tail));
     // In each round, every broker uploads its newest records and lists the backups, and one writes the backup.
     let per_round = 2.0 * f64::from(brokers) + 1.0;
     let backups =
@@ -112,4 +127,12 @@ fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Durat
         Unit::Count.of(runs.value + backups.value),
         format!("{runs} runs + {backups} for backups, in 30 days"),
     )
+}
+
+fn runs_per_month(totals: &Totals, tail: Option<Duration>) -> f64 {
+    let rate = totals.write.value / totals.partitions.value;
+    // A run is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
+    let due = (RUN_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
+    let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
+    totals.partitions.value * MONTH_SECONDS / due
 }

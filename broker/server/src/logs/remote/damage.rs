@@ -1,0 +1,137 @@
+//! Checks of the objects in the store, and reports of their damage (docs/decisions/damaged-objects.md).
+
+use std::time::Duration;
+
+use engine::controller::{ApiError, ReportDamage};
+use engine::metadata::{DamagedItem, Image, SpanRange};
+use platform::{Store, StoreError, StoreErrorKind, Workers};
+use storage::remote::{RunError, RunIndex, RunName, TailName};
+use tracing::{error, warn};
+
+use crate::logs::Partitions;
+
+/// The maximum number of items in one request to the controller.
+const ITEMS_MAX: usize = 1_000;
+
+/// The timeout of that request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The number of items that one report names in the log.
+const LOGGED_MAX: usize = 20;
+
+/// An object with records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ObjectName {
+    Run(RunName),
+    Tail(TailName),
+}
+
+/// The result of reading an object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Integrity {
+    Intact,
+    /// It is missing or has changed, as this phrase says.
+    Damaged(String),
+}
+
+impl ObjectName {
+    pub(crate) fn parse(key: &str) -> Option<Self> {
+        RunName::parse(key).map(Self::Run).or_else(|| TailName::parse(key).map(Self::Tail))
+    }
+
+    pub(crate) fn key(&self) -> String {
+        match self {
+            Self::Run(name) => name.key(),
+            Self::Tail(name) => name.key(),
+        }
+    }
+
+    /// Returns its length, without the index of a run.
+    pub(crate) fn bytes(&self) -> u64 {
+        match self {
+            Self::Run(name) => name.run.bytes,
+            Self::Tail(name) => name.bytes,
+        }
+    }
+
+    /// Returns whether the intact object can have this length.
+    pub(crate) fn allows_length(&self, length: u64) -> bool {
+        match self {
+            Self::Run(name) => RunIndex::allows_length(name, length),
+            Self::Tail(name) => length == name.bytes,
+        }
+    }
+
+    /// Reads the whole object with one request, and checks its length and its checksum. An error leaves its state unknown.
+    pub(crate) async fn verify(
+        self,
+        store: &dyn Store,
+        workers: &Workers,
+    ) -> Result<Integrity, StoreError> {
+        let length_max = match &self {
+            Self::Run(name) => name.run.bytes + RunIndex::bytes_max(name),
+            Self::Tail(name) => name.bytes,
+        };
+        let key = self.key();
+        // The additional byte shows an object that is too long.
+        let object = match store.get(&key, 0..length_max.saturating_add(1)).await {
+            Ok(object) => object,
+            Err(error) if error.kind == StoreErrorKind::NotFound => {
+                return Ok(Integrity::Damaged("the object does not exist".to_owned()));
+            }
+            Err(error) => return Err(error),
+        };
+        let verify = move || match &self {
+            Self::Run(name) => RunIndex::verify(name, &object),
+            Self::Tail(name) => name.verify(&object),
+        };
+        let reason = match workers.run(verify).await {
+            Ok(Ok(())) => return Ok(Integrity::Intact),
+            Ok(Err(unsupported @ RunError::Unsupported { .. })) => unsupported.to_string(),
+            Ok(Err(damage)) => return Ok(Integrity::Damaged(damage.to_string())),
+            Err(panic) => panic.to_string(),
+        };
+        Err(StoreError {
+            kind: StoreErrorKind::Refused,
+            message: format!("cannot check {key}: {reason}"),
+        })
+    }
+}
+
+impl Partitions {
+    /// Commits findings to the metadata, where leaders and the planner act on them. Logs the damage that is new.
+    pub(crate) async fn report_damage(&self, report: ReportDamage) -> Result<(), ApiError> {
+        let image = self.image();
+        let mut found = report.found;
+        found.retain(|item| !image.remote().damage().contains(item));
+        for item in found.iter().take(LOGGED_MAX) {
+            log_damage(&image, item, found.len());
+        }
+        let controller = &self.services.controller;
+        for items in found.chunks(ITEMS_MAX) {
+            let request = ReportDamage { found: items.to_vec(), cleared: Vec::new() };
+            controller.submit_within(request, REQUEST_TIMEOUT).await??;
+        }
+        for items in report.cleared.chunks(ITEMS_MAX) {
+            let request = ReportDamage { found: Vec::new(), cleared: items.to_vec() };
+            controller.submit_within(request, REQUEST_TIMEOUT).await??;
+        }
+        Ok(())
+    }
+}
+
+fn log_damage(image: &Image, item: &DamagedItem, items: usize) {
+    let SpanRange { partition: key, span } = match item {
+        DamagedItem::Runs(range) => *range,
+        DamagedItem::Object(object) => {
+            warn!(%object, items, "an object of a backup is missing or damaged; the next backup does not need it");
+            return;
+        }
+    };
+    let topic = image.topics().by_id(key.0).map_or("(deleted)", |topic| topic.name.as_str());
+    error!(
+        partition = %format_args!("{topic}-{}", key.1), from = %span.first, to = %span.end, prefix = %RunName::prefix(key), items,
+        "records are missing or damaged in the object store. Their leader uploads them again if it still has them; otherwise \
+         `sapwood doctor` names the remedy. Check that nothing else deletes or changes objects there"
+    );
+}

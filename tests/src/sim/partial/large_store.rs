@@ -1,0 +1,190 @@
+//! A benchmark in simulated time: one broker with 1.2 million runs, in a store that takes 100 ms for a request and fails one in a hundred.
+//!
+//! The cluster is restored from a backup that was extended with those runs. The figures are in the statistics of the run.
+
+use std::fs;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use bytes::Bytes;
+use client::admin::NewTopic;
+use client::consumer::{Consumer, ConsumerOptions};
+use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName};
+use engine::restore::Destination;
+use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::ids::{
+    LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
+};
+use server::restore::Request;
+use storage::remote::{RemoteLog, Run, RunIndex, RunName, Span, SpanId};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::backups::recovery::{claim, new_machines};
+use super::stage::{PATIENCE, Stage};
+use crate::sim::process::Crash;
+use crate::sim::shape::Role::Both;
+use crate::sim::store::{Paging, StoreFault};
+use crate::sim::topics::topic;
+
+const PARTITIONS: usize = 6;
+const RUNS_PER_PARTITION: i64 = 200_000;
+const SPAN: SpanId = SpanId { epoch: LeaderEpoch(0), number: 1 };
+
+const NODE: NodeId = NodeId(1);
+const SWEEPS: u32 = 3;
+const SWEEP_INTERVAL: Duration = Duration::from_secs(400);
+
+/// Backups have their default interval. Sweeps are more frequent, but each scrubs its default share.
+const SETTINGS: &[&str] = &[
+    "remote.store.url=file:///bucket",
+    "remote.sweep.interval.ms=400000",
+    "remote.scrub.interval.ms=288000000",
+];
+
+pub(super) async fn run(stage: &mut Stage) -> Result<()> {
+    stage.start("1.2 million objects", (&[Both], 1), SETTINGS).await?;
+    let mut logs = NewTopic::new("logs").config("remote.storage.enable", "true");
+    logs.assignment = vec![vec![NODE]; PARTITIONS];
+    stage.admin().create_topics(&[logs], false).await?;
+    stage.create(NewTopic::new("live"), &[NODE]).await?;
+    sleep(Duration::from_secs(70)).await;
+    stage.crash_all(Crash::PowerCut);
+    let backup = extend_backup(stage)?;
+    stage.world.bucket.set_paging(Paging { objects: 1_000, seeks: true });
+    stage.world.bucket.fail(StoreFault::Distant, Duration::from_secs(86_400));
+
+    let mut second =
+        new_machines(&stage.world, 1, &Vec::from_iter(SETTINGS.iter().map(ToString::to_string)));
+    let to = Destination { cluster_id: "restored".into(), brokers: vec![(NODE, None)] };
+    let began = Instant::now();
+    second
+        .node(NODE)
+        .restore(&Request { backup, to, accepts_loss: false, downloads: false })
+        .await?;
+    second.node(NODE).die(Crash::PowerCut);
+    stage.fault_counts.insert("seconds of the restore", began.elapsed().as_secs() as u32);
+
+    let memory_before = resident_megabytes()?;
+    second.start_stopped().await?;
+    stage.fault_counts.insert(
+        "milliseconds until an old offset is read",
+        read_old_offset(&second).await?.as_millis() as u32,
+    );
+    Box::pin(claim(&second)).await?;
+    let memory_peak = Box::pin(await_sweeps(&mut second)).await?;
+    stage.fault_counts.insert("megabytes more", memory_peak.saturating_sub(memory_before));
+    stage.fault_counts.insert(
+        "longest seconds between backups",
+        longest_pause_of_backups(&second).as_secs() as u32,
+    );
+    second.end().await;
+    Ok(())
+}
+
+/// Gives the newest backup a long history in each partition of `logs`, and writes its runs. Returns its name.
+fn extend_backup(stage: &Stage) -> Result<BackupName> {
+    let bucket = &stage.world.bucket;
+    let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
+    let mut backup = Backup::decode(&content)?;
+    let id = stage.world.metadata.image().topic(&topic("logs")).context("there is no topic")?.id;
+    let date = stage.world.date();
+    let end = Offset(RUNS_PER_PARTITION);
+    for log in backup.logs.iter_mut().filter(|log| log.partition.0 == id) {
+        log.remote = RemoteLog {
+            spans: [Span { id: SPAN, first: Offset::ZERO, end }].into(),
+            ..RemoteLog::default()
+        };
+        log.tail_start = end;
+        log.end = end;
+        bucket.apply(|objects| {
+            objects.extend(
+                (0..RUNS_PER_PARTITION).map(|offset| run_of(log.partition, Offset(offset), date)),
+            )
+        });
+    }
+    bucket.apply(|objects| objects.insert(key.clone(), backup.encode()));
+    BackupName::parse(&key).context("an invalid key")
+}
+
+/// Returns the key and the content of a run with one record.
+fn run_of(
+    partition: (TopicId, PartitionIndex),
+    first: Offset,
+    time: TimestampMs,
+) -> (String, Bytes) {
+    let mut builder =
+        BatchBuilder::new(BatchOptions { leader_epoch: SPAN.epoch, ..BatchOptions::default() });
+    builder.append(time, None, Some(b"old"), &[]);
+    let batch = builder.build(first).expect("it has a record");
+    let bytes = batch.size_in_bytes() as u64;
+    let run =
+        Run { span: SPAN, first, end: first.next(), last_epoch: SPAN.epoch, youngest: time, bytes };
+    let name = RunName { partition, run };
+    let index = RunIndex::build(&name, std::slice::from_ref(&batch), Vec::new()).encode();
+    (name.key(), [&batch.bytes()[..], &index[..]].concat().into())
+}
+
+/// Returns the time that a broker which has just started takes for a record late in the history.
+async fn read_old_offset(stage: &Stage) -> Result<Duration> {
+    let began = Instant::now();
+    let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(3) };
+    let offset = Offset(RUNS_PER_PARTITION * 9 / 10);
+    let mut consumer = Consumer::new(stage.world.cluster(0), ConsumerOptions::default());
+    consumer.assign([of.clone()]);
+    consumer.seek(&of, offset);
+    let first = async {
+        loop {
+            if let Some(record) = consumer.poll(Duration::from_millis(100)).await?.first() {
+                return anyhow::Ok(record.offset);
+            }
+        }
+    };
+    ensure!(timeout(PATIENCE, first).await?? == offset, "the consumer gets another record");
+    Ok(began.elapsed())
+}
+
+/// Writes records until several sweeps in a row have each deleted new garbage. Returns the peak of the memory.
+async fn await_sweeps(stage: &mut Stage) -> Result<u32> {
+    let live = TopicPartition { topic: topic("live"), partition: PartitionIndex(0) };
+    let mut peak = 0;
+    for sweep in 0..SWEEPS {
+        // It comes first in the listing, so only a sweep that begins later finds it.
+        let (key, content) =
+            run_of((TopicId::ZERO, PartitionIndex(0)), Offset(sweep.into()), TimestampMs(0));
+        stage.world.bucket.apply(|objects| objects.insert(key.clone(), content));
+        let limit = Instant::now() + 2 * SWEEP_INTERVAL;
+        while stage.world.bucket.has(&key) {
+            ensure!(Instant::now() < limit, "sweep {sweep} does not finish");
+            stage.write(&live, (1, 100), PATIENCE).await?;
+            peak = peak.max(resident_megabytes()?);
+            sleep(Duration::from_secs(5)).await;
+        }
+    }
+    ensure!(stage.world.metadata.image().remote().damage().is_empty(), "a sweep has missed a page");
+    Ok(peak)
+}
+
+fn longest_pause_of_backups(stage: &Stage) -> Duration {
+    let uploads = stage.world.bucket.uploads_from(0);
+    let own = uploads.iter().filter(|upload| upload.user == stage.world.bucket.user());
+    let names = own.filter_map(|upload| BackupName::parse(&upload.key));
+    let mut times = Vec::from_iter(
+        names.filter(|name| name.kind == BackupKind::Consistent).map(|name| name.time),
+    );
+    times.push(stage.world.date());
+    Duration::from_millis(
+        times
+            .windows(2)
+            .map(|pair| pair[1].get().abs_diff(pair[0].get()))
+            .max()
+            .unwrap_or(u64::MAX),
+    )
+}
+
+/// Returns the memory of this process, without its code.
+fn resident_megabytes() -> Result<u32> {
+    let status = fs::read_to_string("/proc/self/status")?;
+    let line =
+        status.lines().find_map(|line| line.strip_prefix("RssAnon:")).context("no RssAnon")?;
+    Ok(line.trim().trim_end_matches(" kB").parse::<u32>()? / 1_000)
+}
