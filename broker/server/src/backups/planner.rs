@@ -61,6 +61,8 @@ pub(super) struct Planner {
 /// The last backup of this planner.
 struct Written {
     name: BackupName,
+    /// The image from before its cut. That of its round may have runs which the backup does not count yet, such as the copy that has
+    /// replaced a damaged one.
     image: Arc<Image>,
     /// The result of the probe that has preceded it.
     probed: Option<Responses>,
@@ -165,6 +167,7 @@ impl Planner {
     async fn back_up(&mut self, chain: &mut Chain, listing: &Listing) -> Result<(), ApiError> {
         let broker = Arc::clone(&self.broker);
         let date = broker.date();
+        let image = broker.image();
         let probed = Attempt::new(&broker).probe().await;
         let is_current = |last: &Written| {
             last.name.kind == BackupKind::Consistent
@@ -188,7 +191,7 @@ impl Planner {
         self.check_tails(chain, &backup).await?;
         let name = round.write(&broker, &self.bucket, kind, backup).await?;
         self.note_outcome(listing, flaw, date);
-        self.written = Some(Written { name, image: round.image, probed });
+        self.written = Some(Written { name, image, probed });
         Ok(())
     }
 
