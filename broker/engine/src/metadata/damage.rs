@@ -199,8 +199,8 @@ impl Damage {
     }
 
     /// Returns whether the tail or the backup with this key is damaged.
-    pub fn has_object(&self, key: String) -> bool {
-        self.objects.get(&key).is_some()
+    pub fn has_object(&self, key: &str) -> bool {
+        self.objects.get(key).is_some()
     }
 
     /// Returns whether it has all of an item.
@@ -222,8 +222,8 @@ impl Damage {
 
     /// Returns whether the restore of a backup would lack records.
     pub fn affects(&self, name: &BackupName, backup: &Backup) -> bool {
-        self.has_object(name.key())
-            || backup.tails.iter().any(|tail| self.has_object(tail.key()))
+        self.has_object(&name.key())
+            || backup.tails.iter().any(|tail| self.has_object(&tail.key()))
             || backup.span_ranges().any(|needed| self.runs.overlaps(needed))
     }
 

@@ -139,7 +139,7 @@ impl Listing {
         kept.extend(self.restorable(remote).take(RECENT).filter(|name| is_young(name.time)));
         let mut chains = BTreeSet::new();
         let is_usable = |name: &&BackupName| {
-            name.kind == BackupKind::Consistent && !remote.damage().has_object(name.key())
+            name.kind == BackupKind::Consistent && !remote.damage().has_object(&name.key())
         };
         for name in own().filter(is_usable) {
             // A claim renews the time of a chain.

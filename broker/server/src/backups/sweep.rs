@@ -167,7 +167,7 @@ impl Sweep {
                 damage.runs().overlaps(SpanRange::of_run(it)),
                 (it.run.span.number, it.run.first.get()),
             ),
-            ObjectName::Tail(it) => (damage.has_object(it.key()), (it.number, 0)),
+            ObjectName::Tail(it) => (damage.has_object(&it.key()), (it.number, 0)),
         };
         let config = broker.config();
         let turns = (config.remote.scrub_interval.as_millis()

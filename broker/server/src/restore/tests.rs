@@ -541,7 +541,7 @@ async fn a_forged_backup_with_the_right_checksum_is_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn a_repaired_run_that_reaches_beyond_the_backup_is_downloaded_only_up_to_its_span() {
-    let mut setup = Setup::new(&[10..12]);
+    let mut setup = Setup::new(std::slice::from_ref(&(10..12)));
     setup.add_run(0, &plain(4..20), false);
     let span = Span { end: Offset(10), ..setup.backup.logs[0].remote.spans[0] };
     setup.backup.logs[0].remote.spans = [span].into();
