@@ -107,14 +107,12 @@ pub(super) async fn sizes_with_history(
     topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {
     let mut sizes = sizes_on_leaders(admin, topics).await;
-    for topic in topics {
-        for uploads in uploads::of_topic(admin, topic).await {
-            let Some(remote_bytes) = uploads.remote_bytes else { continue };
-            if uploads.start < uploads.local_start {
-                let partition = PartitionIndex(uploads.partition);
-                let of = TopicPartition { topic: topic.name.clone(), partition };
-                sizes.insert(of, remote_bytes + uploads.lag_bytes);
-            }
+    for uploads in uploads::of_topics(admin, topics).await {
+        let Some(remote_bytes) = uploads.remote_bytes else { continue };
+        let Ok(topic) = TopicName::new(&uploads.topic) else { continue };
+        if uploads.start < uploads.local_start {
+            let of = TopicPartition { topic, partition: PartitionIndex(uploads.partition) };
+            sizes.insert(of, remote_bytes + uploads.lag_bytes);
         }
     }
     sizes

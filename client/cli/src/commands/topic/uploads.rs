@@ -33,12 +33,19 @@ pub(super) async fn of_all(
     }
 }
 
+/// Returns the partitions of these topics whose leaders respond. Each leader gets one request.
+pub(super) async fn of_topics(admin: &Admin, topics: &[&Topic]) -> Vec<PartitionUploads> {
+    let names = topics.iter().map(|topic| topic.name.to_string());
+    let request = DescribeUploads { topics: names.collect() };
+    let partitions = topics.iter().flat_map(|topic| topic.partitions.iter());
+    let leaders = BTreeSet::from_iter(partitions.filter_map(|one| one.leader));
+    let responses = join_all(leaders.into_iter().map(|id| admin.ask(id, &request, DOING))).await;
+    responses.into_iter().flatten().flatten().collect()
+}
+
 /// Returns the partitions of a topic whose leaders respond, in order.
 pub(super) async fn of_topic(admin: &Admin, topic: &Topic) -> Vec<PartitionUploads> {
-    let request = DescribeUploads { topics: vec![topic.name.to_string()] };
-    let leaders = BTreeSet::from_iter(topic.partitions.iter().filter_map(|one| one.leader));
-    let responses = join_all(leaders.into_iter().map(|id| admin.ask(id, &request, DOING))).await;
-    let mut all = Vec::from_iter(responses.into_iter().flatten().flatten());
+    let mut all = of_topics(admin, &[topic]).await;
     all.sort_by_key(|it| it.partition);
     all.dedup_by_key(|it| it.partition);
     all
