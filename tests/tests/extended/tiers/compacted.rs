@@ -185,7 +185,7 @@ async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() 
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;
-    // The obsolete value is less than half of the runs, so their size is no reason for a full copy.
+    // The obsolete value is less than half of the runs, so their size does not trigger a full copy.
     put_run(log, "kept").await;
     put_run(log, "also kept").await;
     await_store(&folder, |_, keys| has_value(keys, "also kept"));

@@ -1,4 +1,4 @@
-//! Confirmations: a leader reads a run back just before the local copy of its records goes. A name is no proof of a copy.
+//! Confirmations: a leader reads a run back just before it deletes the local copy. An object that is listed may still be corrupt.
 
 use engine::metadata::SpanRange;
 use futures::future::join_all;
