@@ -156,7 +156,9 @@ impl Restore {
         words.extend(options.map(|(name, value)| format!("--{name} {}", shell_word(&value))));
         words.extend(self.node.lenient.then(|| "--lenient".to_owned()));
         words.extend(self.accept_loss.then(|| "--accept-loss".to_owned()));
-        words.extend(self.download.then(|| "--download".to_owned()));
+        if self.download {
+            words.push("--download".to_owned());
+        }
         words.join(" ")
     }
 }

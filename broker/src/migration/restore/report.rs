@@ -205,7 +205,8 @@ impl Report<'_> {
             line(out, "missing", &sentence)?;
         }
         content.notes.iter().try_for_each(|note| line(out, "note", note))?;
-        let (id, brokers) = (&self.request.to.cluster_id, broker_list(&self.request.to));
+        let id = &self.request.to.cluster_id;
+        let brokers = broker_list(&self.request.to);
         line(out, "new cluster", &format!("{id}, brokers {brokers}"))?;
         let Some(outcome) = self.outcome else { return Ok(()) };
         let (replicas, bytes) = (counted(outcome.partitions, "replica"), size(outcome.bytes));

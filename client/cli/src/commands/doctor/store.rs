@@ -53,7 +53,8 @@ fn of_lost_records(lost: &LostRecords) -> Finding {
 
 /// Lets a broker try its store. Each failure names its own remedy.
 async fn probe(admin: &Admin, store: &Store) -> Option<Finding> {
-    let (state, check) = (store.state.as_ref().filter(|state| !state.is_absent)?, store.subject());
+    let state = store.state.as_ref().filter(|state| !state.is_absent)?;
+    let check = store.subject();
     Some(match admin.ask(store.broker, &ProbeStore {}, "test the object store").await {
         Ok(failures) if !failures.is_empty() => Finding::error(check, failures.join("; "), None),
         Ok(_) if state.is_read_only => Finding::ok(check, "is read-only, and can be listed"),
