@@ -9,7 +9,8 @@ use anyhow::{Context, Result};
 use reqwest::RequestBuilder;
 use tokio::runtime::{Builder, Handle};
 
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// Ends a test whose broker hangs. It also covers a streamed search by an unoptimized build on a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A response.
 #[derive(Debug, Clone, PartialEq, Eq)]

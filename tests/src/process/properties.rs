@@ -36,6 +36,8 @@ impl Properties {
             .set("inter.broker.listener.name", "PLAINTEXT")
             .set("http.listener", "")
             .set("log.dirs", &dir.join("data").display().to_string())
+            // The free space of this machine must not decide what a broker keeps.
+            .set("log.dir.usage.max.percent", "100")
             .set("num.partitions", "3")
             .set("offsets.topic.num.partitions", "4")
             .set("offsets.topic.replication.factor", "1")
@@ -101,6 +103,12 @@ impl Properties {
     /// The address of the listener that [`Properties::enable_scram_and_acls`] has added.
     pub fn scram_address(&self) -> &str {
         self.get("advertised.listeners").split_once("SASL://").expect("a listener for SCRAM").1
+    }
+
+    /// Puts the log directory on a disk that the test owns. Its usage has the default limit.
+    pub fn use_disk(&mut self, mount_point: &Path) -> &mut Self {
+        let log_dir = mount_point.join("data");
+        self.set("log.dirs", &log_dir.display().to_string()).remove("log.dir.usage.max.percent")
     }
 
     /// Sets a key.

@@ -203,9 +203,7 @@ async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
     let clock = FakeClock::new().expect("a clock");
     clock.set(-DAY).expect("the clock is set");
     let mut broker = Sapwood::start_in(clock.environment(), |properties| {
-        properties
-            .set("log.retention.check.interval.ms", "100")
-            .set("log.dir.usage.max.percent", "100");
+        properties.set("log.retention.check.interval.ms", "100");
     })
     .expect("a broker");
     let client = TestClient::to(broker.address());

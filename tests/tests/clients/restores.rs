@@ -43,8 +43,7 @@ fn kafka_streams_with_two_stages_counts_exactly_after_a_restore() {
             store.configure(properties, "streams");
             properties
                 .set("remote.backup.interval.ms", "1000")
-                .set("transaction.state.log.replication.factor", "3")
-                .set("log.dir.usage.max.percent", "100");
+                .set("transaction.state.log.replication.factor", "3");
         });
         new.expect("the settings")
     };

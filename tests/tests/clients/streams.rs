@@ -36,9 +36,7 @@ fn kafka_streams_counts_exactly_in_a_streams_group() {
 #[test]
 fn an_undeleted_output_topic_shows_exactly_the_committed_records() {
     let broker = Sapwood::start_with(|properties| {
-        properties
-            .set("auto.create.topics.enable", "false")
-            .set("log.dir.usage.max.percent", "100");
+        properties.set("auto.create.topics.enable", "false");
     });
     let (broker, sapwood) = (broker.expect("a broker"), binary().expect("the binary"));
     let peer = Peer::with_streams(apache::VERSION, "UndeletedOutput").expect("the peer");

@@ -235,7 +235,6 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
     let broker = Sapwood::start_with(|properties| {
         properties.set("remote.store.url", &format!("file://{}", store.root().display()));
         properties.enable_scram_and_acls();
-        properties.set("log.dir.usage.max.percent", "100");
         properties.set("schema.registry.enable", "true");
     })
     .expect("a broker");

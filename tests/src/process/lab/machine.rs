@@ -42,9 +42,7 @@ impl Bare {
         let home = dir.join(format!("broker-{}", host.0));
         std::fs::create_dir(&home).context("a directory for a broker")?;
         let mut properties = Properties::at((host.ip(), CLIENTS).into(), CONTROLLERS, &home);
-        properties
-            .set("node.id", &host.0.to_string())
-            .set("log.dirs", &disk.path().join("data").display().to_string());
+        properties.set("node.id", &host.0.to_string()).use_disk(disk.path());
         Ok(Self { host, disk, place, properties })
     }
 

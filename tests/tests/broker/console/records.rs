@@ -172,7 +172,6 @@ async fn long_lists_have_pages_and_a_deleted_topic_can_be_undeleted() {
     let run = |words: &str| {
         sapwood_tests::process::run_sapwood(&broker.address().to_string(), words).expect(words)
     };
-    run("cluster config set log.dir.usage.max.percent=100");
     let topics: Vec<_> = (0..250).map(|number| NewTopic::new(format!("a-{number:03}"))).collect();
     client.admin().create_topics(&topics, false).await.expect("topics");
     visitor.sees("/topics?page=3", "201 to 251 of 251");

@@ -62,7 +62,9 @@ impl Fixture {
         let broker = Sapwood::start_with(|properties| {
             properties
                 .set("http.listener", &http.to_string())
-                .set("client.memory.max.bytes", "268435456");
+                .set("client.memory.max.bytes", "268435456")
+                // The records of these tests are from 1970.
+                .set("log.retention.ms", "-1");
         });
         let broker = broker.expect("a broker");
         let fixture = Self { client: RawClient::connect(broker.address()), broker, http };

@@ -7,10 +7,7 @@ use super::{LIMIT, assert_has};
 /// Before, the broker distrusted its copy from the first deletion, and the partition had no leader.
 #[test]
 fn a_broker_that_has_missed_an_undelete_leads_after_the_next_one() {
-    let mut cluster = Cluster::start_with(3, |_, properties| {
-        properties.set("log.dir.usage.max.percent", "100");
-    })
-    .expect("three brokers");
+    let mut cluster = Cluster::start(3).expect("three brokers");
     let bootstrap = cluster.brokers[0].address().to_string();
     let run = |words: &str| run_sapwood(&bootstrap, words).expect(words);
     run("topic create logs --replica-assignment 3,3,3 -c min.insync.replicas=1");
@@ -53,9 +50,7 @@ fn a_broker_that_has_missed_a_purge_erases_its_copy() {
 /// Regression test: a replica left the ISR while it opened its log, so the shortened one had no peer to compare with.
 #[test]
 fn a_copy_that_was_shortened_in_the_trash_does_not_lead() {
-    let mut cluster =
-        Cluster::start_with(3, |_, it| _ = it.set("log.dir.usage.max.percent", "100"))
-            .expect("three brokers");
+    let mut cluster = Cluster::start(3).expect("three brokers");
     let bootstrap = cluster.brokers[2].address().to_string();
     let run = |words: &str| run_sapwood(&bootstrap, words).expect(words);
     let topics: Vec<_> = (0..16).map(|number| format!("m{number}")).collect();

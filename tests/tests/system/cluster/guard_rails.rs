@@ -17,7 +17,7 @@ async fn doctor_warns_of_sustained_growth_that_fills_the_disk_but_not_of_a_burst
     let disk = LoopFs::mount(256).expect("a disk");
     let clock = FakeClock::new().expect("a clock");
     let broker = Sapwood::start_in(clock.environment(), |properties| {
-        properties.set("log.dirs", &disk.path().join("data").display().to_string());
+        properties.use_disk(&disk.path());
         properties.set("log.retention.check.interval.ms", "10");
     })
     .expect("a broker");

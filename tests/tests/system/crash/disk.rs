@@ -20,7 +20,7 @@ fn a_full_disk_stops_only_writes_and_only_until_space_is_freed() {
     let disk = LoopFs::mount(192).expect("a disk");
     let dir = tempfile::tempdir().expect("a directory");
     let mut properties = Properties::alone(dir.path());
-    properties.set("log.dirs", &disk.path().join("data").display().to_string());
+    properties.use_disk(&disk.path());
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let endurance = Endurance::new(broker.address(), "full").expect("the client");
     let full = endurance.dir().join("full");

@@ -25,7 +25,7 @@ async fn survives_power_cuts(file_system: &str, cuts: usize) {
     let mut disk = LoopFs::mount_as(file_system, 2048).expect("a disk");
     let dir = tempfile::tempdir().expect("a directory");
     let mut properties = Properties::alone(dir.path());
-    properties.set("log.dirs", &disk.path().join("data").display().to_string());
+    properties.use_disk(&disk.path());
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let topic = NewTopic::new("logs").partitions(PARTITIONS).config("segment.bytes", "1048576");
     let topic = TestClient::to(broker.address()).create(topic).await.expect("the topic");
@@ -99,7 +99,7 @@ async fn records_can_be_read_after_a_power_cut_on_a_full_disk() {
     let dir = tempfile::tempdir().expect("a directory");
     let (mut disk, mut properties) =
         (LoopFs::mount(256).expect("a disk"), Properties::alone(dir.path()));
-    properties.set("log.dirs", &disk.path().join("data").display().to_string());
+    properties.use_disk(&disk.path());
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let client = TestClient::to(broker.address());
     let topic = client.create(NewTopic::new("logs").partitions(PARTITIONS)).await.expect("a topic");
@@ -129,7 +129,7 @@ async fn doctor_warns_while_the_disk_limits_the_producers() {
     let dir = tempfile::tempdir().expect("a directory");
     let (disk, mut properties) =
         (LoopFs::mount(256).expect("a disk"), Properties::alone(dir.path()));
-    properties.set("log.dirs", &disk.path().join("data").display().to_string());
+    properties.use_disk(&disk.path());
     let mut strace = Command::new("strace");
     strace.args(["-D", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync"]);
     strace.args(["-e", "inject=fdatasync:delay_exit=100000"]).arg(binary().expect("the binary"));

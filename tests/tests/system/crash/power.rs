@@ -11,7 +11,7 @@ fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
     let mut disk = LoopFs::mount(1024).expect("a disk");
     let dir = tempfile::tempdir().expect("a directory");
     let mut properties = Properties::alone(dir.path());
-    properties.set("log.dirs", &disk.path().join("data").display().to_string());
+    properties.use_disk(&disk.path());
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let endurance =
         Endurance::new(broker.address(), "power").expect("the client").under_power_cuts();

@@ -14,10 +14,9 @@ fn a_foreign_file_on_one_follower_costs_no_record() {
     let disk = LoopFs::mount(800).expect("a disk");
     let mut cluster = Cluster::start_with(3, |id, properties| {
         properties.set("log.retention.min.ms", "1").set("storage.min.free.bytes", "1000000");
-        match id {
-            3 => properties.set("log.dirs", &disk.path().join("data").display().to_string()),
-            _ => properties.set("log.dir.usage.max.percent", "100"),
-        };
+        if id == 3 {
+            properties.use_disk(&disk.path());
+        }
     })
     .expect("three brokers");
     let bootstrap = cluster.bootstrap();
@@ -50,7 +49,7 @@ fn a_foreign_file_on_one_follower_costs_no_record() {
 fn a_test_suite_does_not_use_up_the_inodes() {
     let disk = LoopFs::mount(600).expect("a disk");
     let broker = Sapwood::start_with(|properties| {
-        properties.set("log.dirs", &disk.path().join("data").display().to_string());
+        properties.use_disk(&disk.path());
     })
     .expect("a broker");
     let address = broker.address().to_string();
@@ -85,7 +84,7 @@ fn a_test_suite_does_not_use_up_the_inodes() {
 fn a_trim_succeeds_on_a_disk_without_a_free_byte() {
     let disk = LoopFs::mount(192).expect("a disk");
     let mut broker = Sapwood::start_with(|properties| {
-        properties.set("log.dirs", &disk.path().join("data").display().to_string());
+        properties.use_disk(&disk.path());
     })
     .expect("a broker");
     let address = broker.address().to_string();
