@@ -205,6 +205,7 @@ fn alter_one(
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     check_proposal(broker, change, topic, partition)?;
+    let change = &without_stalled_followers(broker, change, partition, draft)?;
     check_proposed(change, &topic.name, partition, draft)?;
     let next = Next::with_isr(partition, &change.isr);
     let record = PartitionChangeRecord {
@@ -258,6 +259,29 @@ fn check_proposal(
     Ok(())
 }
 
+/// Returns the proposal without the joining followers whose fetches have stalled. Fails if nothing else would change.
+///
+/// The leader may still get their requests, and does not know of the stall. It would repeat a rejected proposal without end, and so keep
+/// the healthy followers out too. A smaller ISR is safe, because the leader waits for all proposed replicas until it sees the decision.
+fn without_stalled_followers(
+    leader: NodeId,
+    change: &IsrChange,
+    partition: &Partition,
+    draft: &Draft,
+) -> Result<IsrChange, ApiError> {
+    let mut stalled = draft.conditions.stalled_followers(leader, draft.image().brokers());
+    stalled.retain(|id| change.isr.contains(id) && !partition.isr.contains(id));
+    let mut rest = change.clone();
+    rest.isr.retain(|id| !stalled.contains(id));
+    rest.joining.retain(|(id, _)| !stalled.contains(id));
+    let is_unchanged = BTreeSet::from_iter(&rest.isr) == BTreeSet::from_iter(&*partition.isr);
+    if is_unchanged && let Some(id) = stalled.first() {
+        let message = format!("broker {id} cannot join the ISR: its fetches have stalled");
+        return Err(ApiError::new(ErrorCode::IneligibleReplica, message));
+    }
+    Ok(rest)
+}
+
 /// Checks whether the proposed ISR is valid.
 fn check_proposed(
     change: &IsrChange,
@@ -279,11 +303,6 @@ fn check_proposed(
     let is_own = draft.image().is_own_topic(topic);
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let brokers = draft.image().brokers();
-        let is_stalled = |leader| draft.conditions.stalled_followers(leader, brokers).contains(id);
-        if partition.leader.is_some_and(is_stalled) {
-            let message = format!("broker {id} cannot join the ISR: its fetches have stalled");
-            return Err(ApiError::new(ErrorCode::IneligibleReplica, message));
-        }
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
         brokers.check_in_sync(*id, Some(epoch), is_own).map_err(|why| {

@@ -41,3 +41,26 @@ fn a_leader_that_no_follower_reaches_is_replaced() {
     hear_from(&mut harness, 1);
     assert_eq!(leader_and_isr(&harness), (Some(NodeId(2)), nodes(&[2, 3])));
 }
+
+#[test]
+fn a_stalled_follower_keeps_no_other_one_out_of_the_isr() {
+    let mut harness = stalled_at(&[3]);
+    let mut propose = |isr: &[i32]| {
+        let partition = harness.partition("logs", 0);
+        let joining = isr.iter().map(|id| (NodeId(*id), harness.heartbeat(*id).epoch)).collect();
+        let change = IsrChange {
+            topic_id: harness.controller.image().topic("logs").expect("the topic").id,
+            partition: PartitionIndex(0),
+            leader_epoch: partition.leader_epoch,
+            partition_epoch: partition.partition_epoch,
+            isr: nodes(isr),
+            joining,
+        };
+        let request =
+            AlterPartition { broker: NodeId(1), broker_epoch: 1, partitions: vec![change] };
+        harness.call(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
+    };
+    assert_eq!(propose(&[1]), Ok(nodes(&[1])));
+    assert_eq!(propose(&[1, 2, 3]), Ok(nodes(&[1, 2])));
+    assert_eq!(code(propose(&[1, 2, 3])), ErrorCode::IneligibleReplica);
+}
