@@ -237,7 +237,8 @@ fn of_links(links: &[BrokenLink]) -> Outage {
 }
 
 impl BrokenLink {
-    fn sentence(&self) -> String {
+    /// Returns the description as a sentence.
+    pub fn sentence(&self) -> String {
         let (first, rest) = self.description.split_at(1);
         format!("{}{rest}.", first.to_uppercase())
     }

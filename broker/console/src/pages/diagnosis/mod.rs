@@ -74,12 +74,14 @@ fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
     let here = snapshot.here;
     let mut is_alone = true;
     let mut controller = None;
+    let mut facts = node_facts(snapshot);
     for member in snapshot.members.iter().filter(|member| member.id != here) {
         let Some(report) = &member.report else { continue };
         is_alone = false;
         let lacks_controller =
             report.peer_failures.iter().any(|failure| failure.0.broker.is_none());
         if report.is_active_controller {
+            facts.controller = Some(member.id);
             controller = Some(format!("the active controller, node {}", member.id));
         } else if snapshot.is_cut_off && !lacks_controller && controller.is_none() {
             controller = Some(format!("the active controller, which broker {} reaches", member.id));
@@ -99,10 +101,18 @@ fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
         ),
         None => return None,
     };
+    let mut effects = vec![effect.to_owned()];
+    if !is_alone {
+        for link in facts.broken_links() {
+            if link.from == here || link.to == here {
+                effects.push(link.sentence());
+            }
+        }
+    }
     Some(Finding {
         severity: Severity::Critical,
         cause,
-        effects: vec![effect.into()],
+        effects,
         advice: advice.into(),
         details: "/brokers".into(),
     })
@@ -265,8 +275,10 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
         ..NodeFacts::default()
     };
     for member in &snapshot.members {
-        for failure in member.report.iter().flat_map(|report| &report.peer_failures) {
-            facts.peer_failures.entry(member.id).or_default().push(failure.0.clone());
+        if let Some(report) = &member.report {
+            // A node without failures counts too: it shows that the controller can be reached.
+            let failures = report.peer_failures.iter().map(|failure| failure.0.clone());
+            facts.peer_failures.insert(member.id, failures.collect());
         }
         if matches!(member.status, Status::Down | Status::Silent | Status::Fenced) {
             let since = member.fenced_since.filter(|_| member.status == Status::Down);

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use protocol::extension::PeerFailure;
 use protocol::ids::{NodeId, TimestampMs};
 
 use super::*;
-use crate::report::{Report, Usage};
+use crate::report::{Failure, Report, Usage};
 
 /// 04:04 on the first day of 1970.
 const FOUR_PAST_FOUR: TimestampMs = TimestampMs((4 * 60 + 4) * 60_000);
@@ -130,6 +131,13 @@ fn a_node_that_is_cut_off_does_not_blame_the_others() {
     snapshot.is_cut_off = false;
     snapshot.members[1].report = Some(Report { is_active_controller: true, ..Report::default() });
     assert_eq!(causes(&snapshot), ["This node (1) is cut off from the active controller, node 2."]);
+
+    let reason = "no metadata arrives".to_owned();
+    let inbound = PeerFailure { broker: None, is_login_refused: false, is_inbound: true, reason };
+    snapshot.members[0].report =
+        Some(Report { peer_failures: vec![Failure(inbound)], ..Report::default() });
+    let effects = &diagnose(&snapshot, &|_| true)[0].effects;
+    assert_eq!(effects[1..], ["Node 2 cannot reach broker 1 (no metadata arrives)."]);
 }
 
 #[test]
