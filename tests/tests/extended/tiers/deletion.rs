@@ -41,7 +41,7 @@ async fn retention_takes_whole_runs_by_size_and_by_time() {
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     let lowering = format!("topic alter logs -c retention.ms={age}");
     let question = run_sapwood(&tiered.log.leader.to_string(), &lowering).expect_err("it asks");
-    assert!(format!("{question:?}").contains("the lower retention deletes up to "), "{question:?}");
+    assert!(format!("{question:?}").contains("this change deletes up to "), "{question:?}");
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     tiered.log.run(&format!("topic alter logs -c retention.ms={age} -y"));
     tiered.log.await_offset(EARLIEST, start);
@@ -56,20 +56,24 @@ fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes(
     let tiered =
         Tiered::start_with(&folder, |properties| _ = properties.set("log.retention.hours", "1"));
     tiered.log.create_with_history("-p 1 -c retention.ms=90d -c local.retention.ms=80d");
-    for (change, bytes) in [
-        ("-c retention.ms=1h", "4.0 MiB"),
-        ("--unset retention.ms", "4.0 MiB"),
-        ("-c retention.bytes=1MiB", "3.0 MiB"),
-    ] {
-        let question =
-            run_sapwood(&tiered.log.leader.to_string(), &format!("topic alter logs {change}"))
-                .expect_err("it asks");
-        assert!(
-            format!("{question:?}").contains(&format!("(about {bytes})")),
-            "{change}: {question:?}"
-        );
-    }
+    let assert_asks = |command: &str, bytes: &str| {
+        let question = run_sapwood(&tiered.log.leader.to_string(), command).expect_err(command);
+        assert!(format!("{question:?}").contains(&format!("(about {bytes})")), "{question:?}");
+    };
+    assert_asks("topic alter logs -c retention.ms=1h", "4.0 MiB");
+    assert_asks("topic alter logs --unset retention.ms", "4.0 MiB");
+    assert_asks("topic alter logs -c retention.bytes=1MiB", "3.0 MiB");
+    assert_asks("topic config set logs retention.ms=1h", "4.0 MiB");
+    assert_asks("topic config unset logs retention.ms", "4.0 MiB");
+    assert_asks("cluster config set log.retention.bytes=1048576", "3.0 MiB");
+    // The topic's own setting overrides this default.
+    tiered.log.run("cluster config set log.retention.ms=1000");
     tiered.log.run("topic alter logs -c retention.ms=60d");
+
+    tiered.log.run("cluster config set log.retention.ms=7776000000");
+    tiered.log.run("topic config unset logs retention.ms local.retention.ms");
+    assert_asks("cluster config set log.retention.ms=3600000", "4.0 MiB");
+    assert_asks("cluster config unset log.retention.ms", "4.0 MiB");
 }
 
 #[tokio::test]

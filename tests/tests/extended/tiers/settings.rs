@@ -49,7 +49,9 @@ async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
     assert_refused(log, "topic alter logs -c cleanup.policy=compact", "cleanup.policy");
     log.assert_has(0..END).await;
 
-    log.run(&format!("{disable} -c remote.log.delete.on.disable=true"));
+    let disable = format!("{disable} -c remote.log.delete.on.disable=true");
+    assert_refused(log, &disable, "this change deletes up to ");
+    log.run(&format!("{disable} -y"));
     log.await_offset(EARLIEST, HISTORY);
     await_runs(&folder, &[]);
     log.assert_has(HISTORY..END).await;

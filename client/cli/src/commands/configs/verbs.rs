@@ -3,10 +3,12 @@
 use std::io::Write;
 
 use clap::{Args, Subcommand};
-use client::admin::{Admin, ConfigSource, Resource};
+use client::admin::{Admin, ConfigChange, ConfigSource, Resource};
 
 use super::{change, changes, chosen, listing, of, pairs};
 use crate::brokers::BrokerArgs;
+use crate::commands::topic::retention::confirm_loss;
+use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 
@@ -72,9 +74,8 @@ pub struct Set<O: Args> {
     /// Settings to change
     #[arg(required = true, value_name = "KEY=VALUE")]
     pairs: Vec<String>,
-    /// Only show what would happen
-    #[arg(long)]
-    dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -87,9 +88,8 @@ pub struct Unset<O: Args> {
     /// Keys of the settings
     #[arg(required = true, value_name = "KEY")]
     keys: Vec<String>,
-    /// Only show what would happen
-    #[arg(long)]
-    dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -100,17 +100,28 @@ impl<O: Owner> Config<O> {
             Self::List(list) => list.run(out).await,
             Self::Get(get) => get.run(out).await,
             Self::Set(set) => {
-                let (admin, set_to) = (set.brokers.admin()?, pairs(&set.pairs)?);
-                let resource = set.owner.to_change(&admin).await?;
-                change(&admin, &resource, &changes(&set_to, &[]), set.dry_run, out).await
+                let changes = changes(&pairs(&set.pairs)?, &[]);
+                apply(&set.owner, &changes, set.confirm, &set.brokers, out).await
             }
             Self::Unset(unset) => {
-                let admin = unset.brokers.admin()?;
-                let resource = unset.owner.to_change(&admin).await?;
-                change(&admin, &resource, &changes(&[], &unset.keys), unset.dry_run, out).await
+                let changes = changes(&[], &unset.keys);
+                apply(&unset.owner, &changes, unset.confirm, &unset.brokers, out).await
             }
         }
     }
+}
+
+async fn apply(
+    owner: &impl Owner,
+    changes: &[(String, ConfigChange)],
+    confirm: ConfirmArgs,
+    brokers: &BrokerArgs,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    let admin = brokers.admin()?;
+    let resource = owner.to_change(&admin).await?;
+    confirm_loss(&admin, std::slice::from_ref(&resource), changes, confirm, brokers, out).await?;
+    change(&admin, &resource, changes, confirm.dry_run, out).await
 }
 
 impl<O: Owner> List<O> {

@@ -50,31 +50,13 @@ impl Alter {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
-        if self.confirm.asks()
-            && let Some(loss) =
-                Box::pin(retention::loss(&admin, &view, &topics, &self.configs, &self.unset))
-                    .await?
-        {
-            if self.confirm.dry_run {
-                writeln!(out, "retention would delete {loss}")?;
-            } else {
-                // A change that the brokers refuse needs no question.
-                admin
-                    .alter_configs(&Resource::Topic(topics[0].to_string()), &changes, true)
-                    .await?;
-                self.confirm.ask(
-                    &self.brokers,
-                    &format!("the lower retention deletes {loss}. Change it?"),
-                )?;
-            }
-        }
+        let all = Vec::from_iter(topics.iter().map(|name| Resource::Topic(name.to_string())));
+        retention::confirm_loss(&admin, &all, &changes, self.confirm, &self.brokers, out).await?;
         let mut outcome = Outcome::default();
-        for names in topics.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
-            let resources: Vec<_> =
-                names.iter().map(|name| Resource::Topic(name.to_string())).collect();
+        for resources in all.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
             for (resource, changed) in resources
                 .iter()
-                .zip(admin.alter_configs_of(&resources, &changes, self.confirm.dry_run).await?)
+                .zip(admin.alter_configs_of(resources, &changes, self.confirm.dry_run).await?)
             {
                 if outcome.note(changed).is_some() {
                     configs::print_changes(resource, &changes, self.confirm.dry_run, out)?;

@@ -21,7 +21,7 @@ mod offsets;
 mod produce;
 mod remaining;
 pub(super) mod replicas;
-mod retention;
+pub(super) mod retention;
 mod selection;
 mod stall;
 mod trim;

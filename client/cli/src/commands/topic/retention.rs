@@ -1,61 +1,168 @@
-//! The records that a lower retention would delete, so that `topic alter` can ask first.
+//! The records that a change of settings would delete, so that each command that changes them can ask first.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 
-use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource};
-use client::cluster::{ClusterView, Topic};
-use protocol::ids::{TimestampMs, TopicName, TopicPartition};
+use client::admin::{
+    Admin, ConfigChange, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource,
+};
+use client::cluster::{Topic, TopicSelection};
+use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 
-use super::facts;
 use super::trim::{self, Cut};
+use super::{facts, uploads};
+use crate::brokers::BrokerArgs;
 use crate::clock;
+use crate::commands::configs::is_set_on;
+use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 
-/// The settings that decide which records retention deletes.
-const KEYS: [&str; 3] = ["retention.ms", "retention.bytes", "cleanup.policy"];
+/// The settings of a topic that decide which records it keeps, and the keys of their defaults.
+const KEYS: [(&str, Option<&str>); 5] = [
+    ("retention.ms", Some("log.retention.ms")),
+    ("retention.bytes", Some("log.retention.bytes")),
+    ("cleanup.policy", Some("log.cleanup.policy")),
+    ("remote.storage.enable", None),
+    ("remote.log.delete.on.disable", None),
+];
 
-/// Describes the records that are beyond the retention of the topics once they have these settings, and no longer those in `unset`.
-/// Partitions without a leader are left out.
-pub(super) async fn loss(
+/// The values of those settings, by the keys of a topic.
+type Values = BTreeMap<&'static str, String>;
+
+/// Asks before these changes of the resources delete records, and names their amount. A dry run only prints it.
+///
+/// The resources are topics, or else one of another kind. Partitions without a leader are left out.
+pub(in crate::commands) async fn confirm_loss(
     admin: &Admin,
-    view: &ClusterView,
-    topics: &[TopicName],
-    settings: &[(String, String)],
-    unset: &[String],
+    resources: &[Resource],
+    changes: &[(String, ConfigChange)],
+    confirm: ConfirmArgs,
+    brokers: &BrokerArgs,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    let Some(first) = resources.first() else { return Ok(()) };
+    let is_relevant = KEYS.iter().any(|keys| change_of(first, *keys, changes).is_some());
+    if !confirm.asks() || !is_relevant {
+        return Ok(());
+    }
+    let Some(loss) = Box::pin(loss(admin, resources, changes)).await? else { return Ok(()) };
+    if confirm.dry_run {
+        return Ok(writeln!(out, "would delete {loss}")?);
+    }
+    // A change that the brokers refuse needs no question.
+    admin.alter_configs(first, changes, true).await?;
+    confirm.ask(brokers, &format!("this change deletes {loss}. Apply it?"))
+}
+
+/// Returns the change of one of [`KEYS`] in a resource.
+fn change_of<'a>(
+    resource: &Resource,
+    (topic_key, broker_key): (&str, Option<&str>),
+    changes: &'a [(String, ConfigChange)],
+) -> Option<&'a ConfigChange> {
+    let key = match resource {
+        Resource::Topic(_) => topic_key,
+        Resource::Broker(_) => broker_key?,
+        _ => return None,
+    };
+    changes.iter().rfind(|(name, _)| name == key).map(|(_, change)| change)
+}
+
+/// Describes the records that the topics no longer keep after the changes.
+async fn loss(
+    admin: &Admin,
+    resources: &[Resource],
+    changes: &[(String, ConfigChange)],
 ) -> Result<Option<String>, Failure> {
-    let mut changed_keys = settings.iter().map(|(key, _)| key).chain(unset);
-    if !changed_keys.any(|key| KEYS.contains(&key.as_str())) {
-        return Ok(None);
+    let changed = &resources[0];
+    // The caller has already looked up the topics that it names.
+    let mut view = admin.cluster().view();
+    let mut affected = resources.to_vec();
+    if matches!(changed, Resource::Broker(_)) {
+        view = admin.cluster().refresh(TopicSelection::All).await?;
+        affected = view.topics.keys().map(|name| Resource::Topic(name.to_string())).collect();
     }
     let mut cuts = BTreeMap::new();
-    for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
-        // A user may have the right to change settings without that to read them.
-        let resource = Resource::Topic(topic.name.to_string());
-        let entries = admin.describe_configs_with_synonyms(&resource).await.unwrap_or_default();
-        let entry = |key: &str| entries.iter().find(|entry| entry.name == key);
-        let before = |key: &str| entry(key)?.value.clone();
-        let after = |key: &str| {
-            if let Some((_, value)) = settings.iter().rfind(|(name, _)| name == key) {
-                return Some(value.clone());
-            }
-            if unset.iter().any(|name| name == key) { default_of(entry(key)?) } else { before(key) }
-        };
-        if after("cleanup.policy").is_some_and(|policy| !policy.contains("delete")) {
+    for (resource, entries) in admin.describe_configs(&affected).await? {
+        let Resource::Topic(name) = &resource else { continue };
+        let Some(topic) = TopicName::new(name).ok().and_then(|name| view.topics.get(&name)) else {
             continue;
-        }
-        let had_limits = before("cleanup.policy").is_none_or(|policy| policy.contains("delete"));
-        let lowered = |key: &str| {
-            let old = before(key).and_then(parse_limit).filter(|_| had_limits);
-            after(key).and_then(parse_limit).filter(|new| old.is_none_or(|old| *new < old))
         };
-        cuts.extend(
-            cuts_in(admin, topic, lowered("retention.ms"), lowered("retention.bytes")).await?,
-        );
+        // A user may have the right to change settings without that to read them.
+        let entries = entries.unwrap_or_default();
+        let mut before = Values::new();
+        let mut after = Values::new();
+        for keys in KEYS {
+            let key = keys.0;
+            let entry = entries.iter().find(|entry| entry.name == key);
+            let old = entry.and_then(|entry| entry.value.clone());
+            let overrides_default = matches!(changed, Resource::Broker(_))
+                && entry.is_none_or(|entry| entry.source == ConfigSource::Topic);
+            let new = match change_of(changed, keys, changes) {
+                Some(ConfigChange::Set(value)) if !overrides_default => Some(value.clone()),
+                Some(ConfigChange::Delete) if entry.is_some_and(|it| is_set_on(changed, it)) => {
+                    let entries = admin.describe_configs_with_synonyms(&resource).await?;
+                    entries.iter().find(|entry| entry.name == key).and_then(default_of)
+                }
+                _ => old.clone(),
+            };
+            if let Some(old) = old {
+                before.insert(key, old);
+            }
+            if let Some(new) = new {
+                after.insert(key, new);
+            }
+        }
+        for (of, cut) in cuts_of(admin, topic, &before, &after).await? {
+            if cuts.get(&of).is_none_or(|other: &Cut| other.to < cut.to) {
+                cuts.insert(of, cut);
+            }
+        }
     }
     if cuts.is_empty() {
         return Ok(None);
     }
-    Ok(Some(trim::loss(admin, view, &cuts).await))
+    Ok(Some(trim::loss(admin, &view, &cuts).await))
+}
+
+/// Returns the records that a topic loses when its settings change. A partition may be listed twice.
+async fn cuts_of(
+    admin: &Admin,
+    topic: &Topic,
+    before: &Values,
+    after: &Values,
+) -> Result<Vec<(TopicPartition, Cut)>, Failure> {
+    let has_limits = |values: &Values| {
+        values.get("cleanup.policy").is_none_or(|policy| policy.contains("delete"))
+    };
+    let is_true = |values: &Values, key: &str| {
+        values.get(key).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    };
+    let mut cuts = Vec::new();
+    if has_limits(after) {
+        let lowered = |key: &str| {
+            let old = before.get(key).and_then(parse_limit).filter(|_| has_limits(before));
+            after.get(key).and_then(parse_limit).filter(|new| old.is_none_or(|old| *new < old))
+        };
+        cuts = cuts_in(admin, topic, lowered("retention.ms"), lowered("retention.bytes")).await?;
+    }
+    let ends_tiering =
+        is_true(before, "remote.storage.enable") && !is_true(after, "remote.storage.enable");
+    if ends_tiering && is_true(after, "remote.log.delete.on.disable") {
+        let extents = admin.extents(&Vec::from_iter(topic.topic_partitions())).await?;
+        for state in uploads::of_topics(admin, &[topic]).await {
+            let partition = PartitionIndex(state.partition);
+            let of = TopicPartition { topic: topic.name.clone(), partition };
+            let Some(end) = extents.get(&of).and_then(|extent| extent.end) else { continue };
+            if state.start < state.local_start {
+                cuts.push((
+                    of,
+                    Cut { from: Offset(state.start), to: Offset(state.local_start), end },
+                ));
+            }
+        }
+    }
+    Ok(cuts)
 }
 
 /// Returns `None` for a negative value, which means no limit.
@@ -63,10 +170,9 @@ fn parse_limit(value: impl AsRef<str>) -> Option<i64> {
     value.as_ref().parse().ok().filter(|limit| *limit >= 0)
 }
 
-/// Returns the value that applies to a topic without a setting of its own, in the unit of the topic's key.
+/// Returns the value that applies to a topic once the setting in effect is removed, in the unit of the topic's key.
 fn default_of(entry: &ConfigEntry) -> Option<String> {
-    let mut defaults =
-        entry.synonyms.iter().filter(|synonym| synonym.source != ConfigSource::Topic);
+    let mut defaults = entry.synonyms.iter().filter(|synonym| synonym.source != entry.source);
     let (name, value) =
         defaults.find_map(|synonym| Some((&synonym.name, synonym.value.clone()?)))?;
     let unit_ms: i64 = match name.as_str() {
