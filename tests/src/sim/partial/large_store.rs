@@ -11,6 +11,7 @@ use client::admin::NewTopic;
 use client::consumer::{Consumer, ConsumerOptions};
 use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName};
 use engine::restore::Destination;
+use mimalloc as _;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
@@ -41,6 +42,12 @@ const SETTINGS: &[&str] = &[
     "remote.scrub.interval.ms=288000000",
 ];
 
+#[expect(unsafe_code, reason = "the crate of the allocator does not wrap this function")]
+// SAFETY: this is the signature in mimalloc.h, and any thread may call it at any time.
+unsafe extern "C" {
+    safe fn mi_collect(force: bool);
+}
+
 pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     stage.start("1.2 million objects", (&[Both], 1), SETTINGS).await?;
     let mut logs = NewTopic::new("logs").config("remote.storage.enable", "true");
@@ -64,6 +71,8 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     second.node(NODE).die(Crash::PowerCut);
     stage.fault_counts.insert("seconds of the restore", began.elapsed().as_secs() as u32);
 
+    // Otherwise, the broker would reuse the memory that the restore has freed.
+    mi_collect(true);
     let memory_before = resident_megabytes()?;
     second.start_stopped().await?;
     stage.fault_counts.insert(
