@@ -36,8 +36,8 @@ fn damaged_objects_are_repaired_or_shown() {
 #[ignore = "soak tier"]
 fn five_thousand_seeds_pass_with_a_store_that_harms_objects() {
     let counts = judge("damaged_objects", &(0..5_000), Partial(DamagedObjects));
-    // Runs, tails, backups, and the only copy of some records.
-    assert!(counts.is_none_or(|all| all.len() == 4 && all.values().all(|count| *count >= 200)));
+    // Runs, tails, backups, the only copy of some records, and the last copy on a follower.
+    assert!(counts.is_none_or(|all| all.len() == 5 && all.values().all(|count| *count >= 200)));
 }
 
 /// It measures the memory of its process, so it must run alone.

@@ -13,6 +13,7 @@ mod compacted;
 mod known_runs;
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::SegmentAge;
@@ -204,6 +205,24 @@ impl<W: Waiter> Partition<W> {
             || last.is_some_and(|epoch| is_comparable && epoch != remote.last_epoch)
     }
 
+    /// Returns the offset up to which this log is sure to have the same records as the remote one, of which `runs` are known.
+    ///
+    /// Up to the end of an epoch, a log is a prefix of the log of that epoch's leader (KIP-101). So is the remote log, up to the end of a
+    /// span that this leader has uploaded, or of a run whose last record it has written.
+    pub fn common_end_with_store(&self, remote: &RemoteLog, runs: &[Run]) -> Offset {
+        let mut prefixes = vec![(remote.last_epoch, remote.end())];
+        prefixes.extend(remote.spans.iter().map(|span| (span.id.epoch, span.end)));
+        prefixes.extend(runs.iter().map(|run| (run.last_epoch, run.end)));
+        let mut common_end = Offset::ZERO;
+        for (epoch, remote_end) in prefixes {
+            let local = self.log.epochs().end_offset_for(epoch, self.log.end_offset());
+            if let Some(local) = local.filter(|local| local.epoch == epoch) {
+                common_end = common_end.max(local.end_offset.min(remote_end));
+            }
+        }
+        common_end
+    }
+
     /// Takes over the remote log that the metadata has at the start of this leader epoch. The log must not
     /// [conflict](Self::conflicts_with) with it. Further calls in that epoch do nothing.
     pub fn take_over_remote(&mut self, remote: Option<&RemoteLog>) {
@@ -249,6 +268,18 @@ impl<W: Waiter> Partition<W> {
         if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
             tier.add_runs(runs);
         }
+    }
+
+    /// Forgets the runs with these offsets, if the history has any of them. Returns whether the leader must list its runs again.
+    pub fn forget_offloaded_runs(&mut self, offsets: Range<Offset>) -> bool {
+        let history = self.offsets().start..self.log.start_offset();
+        let Some(tier) = self.tier.as_deref_mut() else { return false };
+        if offsets.start.max(history.start) >= offsets.end.min(history.end) {
+            return false;
+        }
+        tier.runs.retain(|run| run.end <= offsets.start || run.first >= offsets.end);
+        tier.is_listed = false;
+        true
     }
 
     /// Notes that all pages of a listing are [noted](Self::note_runs). It began when the remote log ended at `as_of`.

@@ -293,8 +293,13 @@ impl Fetcher {
         let (is_awaited, records) =
             (replication::is_sync_awaited(&data), data.records.unwrap_or_default());
         let lock = || hosted.lock_blocking().map_err(|code| code.to_string());
-        let (end, starts_over) =
-            lock().map(|it| (it.offsets().end, it.must_start_over(leader.start, &records)))?;
+        let (end, starts_over) = {
+            let partition = lock()?;
+            if self.broker.partitions.keeps_for_repair(hosted, &partition, leader.start) {
+                return Ok(Some(RECHECK_INTERVAL));
+            }
+            (partition.offsets().end, partition.must_start_over(leader.start, &records))
+        };
         let truncation = match (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) {
             (epoch @ 0.., end) => Some(Truncation::Diverging(LeaderEpoch(epoch), Offset(end))),
             _ => starts_over.then_some(Truncation::StartAt(leader.start)),

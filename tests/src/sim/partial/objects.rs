@@ -82,6 +82,9 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
         await_good_backup(stage, &partitions).await?;
         Box::pin(strike(stage, harm, &partitions)).await?;
     }
+    if replicas.len() > 1 {
+        Box::pin(strike_while_a_follower_is_down(stage, harm, &partitions)).await?;
+    }
     for of in &partitions {
         stage.read(of).await?;
     }
@@ -140,26 +143,82 @@ fn damage_objects(
         if content.is_empty() {
             continue;
         }
-        stage.note(format!("{harm:?} {key}"));
         *stage.fault_counts.entry(prefix).or_default() += 1;
         if RunName::parse(&key)
             .is_some_and(|name| name.partition.0 == topic_id && name.run.first < local_start)
         {
             only_copies.entry(key.clone()).or_insert_with(|| content.clone());
         }
-        let position = stage.rng.random_range(0..content.len());
-        let mut changed = content.to_vec();
-        match harm {
-            Harm::Lose | Harm::Empty => changed.clear(),
-            Harm::Truncate => changed.truncate(position),
-            Harm::FlipBit => changed[position] ^= 1,
-        }
-        stage.world.bucket.apply(|objects| match harm {
-            Harm::Lose => objects.remove(&key),
-            _ => objects.insert(key, changed.into()),
-        });
+        damage_object(stage, harm, key, &content);
     }
     Ok(only_copies)
+}
+
+fn damage_object(stage: &mut Stage, harm: Harm, key: String, content: &Bytes) {
+    stage.note(format!("{harm:?} {key}"));
+    let position = stage.rng.random_range(0..content.len());
+    let mut changed = content.to_vec();
+    match harm {
+        Harm::Lose | Harm::Empty => changed.clear(),
+        Harm::Truncate => changed.truncate(position),
+        Harm::FlipBit => changed[position] ^= 1,
+    }
+    stage.world.bucket.apply(|objects| match harm {
+        Harm::Lose => objects.remove(&key),
+        _ => objects.insert(key, changed.into()),
+    });
+}
+
+/// Damages runs whose only other copy is on a follower that has missed their offload, and checks that it repairs them when it returns.
+async fn strike_while_a_follower_is_down(
+    stage: &mut Stage,
+    harm: Harm,
+    partitions: &[TopicPartition],
+) -> Result<()> {
+    let tiered = &partitions[0];
+    let count = stage.rng.random_range(20..40);
+    stage.write(tiered, (count, RECORD_BYTES), PATIENCE).await?;
+    stage.converge(tiered).await?;
+    // A follower uses only the records that it knows to be committed, so its high watermark must reach the disk.
+    sleep(Duration::from_secs(15)).await;
+    let (kept_from, kept_to) = local_offsets(stage, tiered).context("no leader")?;
+    let known = stage.partition(tiered);
+    let mut followers = stage.world.shape.brokers();
+    followers.retain(|id| Some(*id) != known.leader);
+    let follower = *followers.choose(&mut stage.rng).context("no follower")?;
+    halt(stage, follower).await;
+    if stage.rng.random() {
+        // The follower's log then ends before the leader's begins.
+        stage.write(tiered, (10, RECORD_BYTES), PATIENCE).await?;
+    }
+    offload(stage, tiered).await?;
+
+    let topic_id =
+        stage.world.metadata.image().topic(&tiered.topic).context("the topic is gone")?.id;
+    let mut candidates = Vec::new();
+    for (key, content) in stage.world.bucket.objects(&RunName::prefix((topic_id, tiered.partition)))
+    {
+        let run = RunName::parse(&key).context("an invalid key")?.run;
+        // Without the name, only the epoch of the uploader shows that the follower has the same records.
+        let is_comparable = !matches!(harm, Harm::Lose) || run.span.epoch == run.last_epoch;
+        if is_comparable && kept_from <= run.first && run.end <= kept_to {
+            candidates.push((key, content));
+        }
+    }
+    candidates.shuffle(&mut stage.rng);
+    candidates.truncate(stage.rng.random_range(1..=3));
+    if !candidates.is_empty() {
+        *stage.fault_counts.entry("last copy on a follower").or_default() += 1;
+    }
+    for (key, content) in candidates {
+        damage_object(stage, harm, key, &content);
+    }
+    Box::pin(await_truth(stage)).await?;
+    // That may have passed in the middle of a sweep, which has found only some of them.
+    sleep(Duration::from_secs(15)).await;
+    stage.start_stopped().await?;
+    await_good_backup(stage, partitions).await?;
+    stage.converge(tiered).await
 }
 
 /// Returns the local start and the end of the leader's log.

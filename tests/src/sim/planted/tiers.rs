@@ -231,4 +231,11 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         place: "self.next = «page.next»;",
         wrong: "None",
     },
+    Planted {
+        fault: "a follower deletes the last copy of a damaged run (was a real bug)",
+        by: By::DamagedObjects,
+        file: "broker/server/src/replication/fetcher.rs",
+        place: "if «self.broker.partitions.keeps_for_repair(hosted, &partition, leader.start)» {",
+        wrong: "false",
+    },
 ];

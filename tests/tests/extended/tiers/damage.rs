@@ -79,7 +79,7 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
     let content = fs::read(&path).expect("the run");
     fs::write(&path, "").expect("the run is emptied");
 
-    assert!(tiered.await_advice("records of logs-0").starts_with("put the objects back"));
+    assert!(tiered.log.await_advice("records of logs-0").starts_with("put the objects back"));
     tiered.await_sweeps();
     assert_eq!(
         tiered.metric("damaged_partitions"),
@@ -108,7 +108,7 @@ async fn the_advice_for_a_run_that_is_lost_for_good_keeps_all_other_records() {
     let lost = folder.run_names()[2];
     fs::remove_file(folder.root().join(lost.key())).expect("the run is removed");
 
-    let advice = tiered.await_advice("records of logs-0");
+    let advice = tiered.log.await_advice("records of logs-0");
     let [dump, trim] = commands_in(&advice)[..] else { panic!("{advice}") };
     assert!(dump.contains(" -p 0 "), "another partition may have an earlier gap: {dump}");
     let dir = TempDir::new().expect("a directory");
@@ -141,7 +141,7 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
         .restart_with(|properties| new.configure(properties))
         .expect("the broker restarts");
 
-    let advice = tiered.await_advice("object store of broker 1");
+    let advice = tiered.log.await_advice("object store of broker 1");
     assert!(commands_in(&advice).contains(&"cluster backups init"), "{advice}");
     assert_eq!(tiered.log.run("cluster backups claim -y"), "there are no foreign backups\n");
     let began = tiered.log.run("cluster backups init -y");

@@ -14,9 +14,10 @@ use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{FetchRequest, ProduceRequest};
 use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, LATEST, list_offset};
-use sapwood_tests::process::{run_sapwood, wait};
+use sapwood_tests::process::{CmdOutput, run_sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::test_client::TestClient;
+use serde_json::Value;
 
 use super::{HISTORY, LIMIT};
 
@@ -47,6 +48,38 @@ impl Log {
 
     pub(super) fn run(&self, words: &str) -> String {
         run_sapwood(&self.leader.to_string(), words).expect(words)
+    }
+
+    /// Returns the findings of `doctor`.
+    fn doctor(&self) -> Vec<Value> {
+        let printed =
+            CmdOutput::by_sapwood(&["doctor", "-o", "json", "-b", &self.leader.to_string()]);
+        serde_json::from_str(&printed.expect("it runs").out).expect("JSON")
+    }
+
+    /// Waits for the finding of `doctor` with this name, and returns its advice.
+    #[track_caller]
+    pub(super) fn await_advice(&self, check: &str) -> String {
+        let find = || {
+            let mut findings = self.doctor().into_iter().filter(|it| it["try"].is_string());
+            findings.find(|finding| finding["check"] == check && finding["verdict"] != "ok")
+        };
+        let finding = wait::until_slowly(check, LIMIT, find)
+            .unwrap_or_else(|_| panic!("{:#?}", self.doctor()));
+        finding["try"].as_str().expect("it has advice").to_owned()
+    }
+
+    /// Waits until `doctor` has checked the store, and has no complaint with this name.
+    #[track_caller]
+    pub(super) fn await_no_advice(&self, check: &str) {
+        let is_gone = || {
+            let findings = self.doctor();
+            let is_checked = findings.iter().any(|it| it["check"] == "object store of broker 1");
+            let complains = findings.iter().any(|it| it["check"] == check && it["verdict"] != "ok");
+            (is_checked && !complains).then_some(())
+        };
+        let gone = wait::until_slowly(check, LIMIT, is_gone);
+        assert!(gone.is_ok(), "{:#?}", self.doctor());
     }
 
     /// Creates the topic with these arguments, and waits until the broker leads it.

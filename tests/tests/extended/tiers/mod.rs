@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use sapwood_tests::fixtures::tiers::{Folder, await_backup};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, wait};
+use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
 use serde_json::Value;
 use storage::remote::Run;
 
@@ -89,25 +89,6 @@ impl Tiered {
 
     fn await_backup(&self) {
         await_backup(self.broker.address());
-    }
-
-    /// Returns the findings of `doctor`.
-    fn doctor(&self) -> Vec<Value> {
-        let printed =
-            CmdOutput::by_sapwood(&["doctor", "-o", "json", "-b", &self.log.leader.to_string()]);
-        serde_json::from_str(&printed.expect("it runs").out).expect("JSON")
-    }
-
-    /// Waits for the finding of `doctor` with this name, and returns its advice.
-    #[track_caller]
-    fn await_advice(&self, check: &str) -> String {
-        let find = || {
-            let mut findings = self.doctor().into_iter().filter(|it| it["try"].is_string());
-            findings.find(|finding| finding["check"] == check && finding["verdict"] != "ok")
-        };
-        let finding = wait::until_slowly(check, LIMIT, find)
-            .unwrap_or_else(|_| panic!("{:#?}", self.doctor()));
-        finding["try"].as_str().expect("it has advice").to_owned()
     }
 
     /// Returns the kinds of the backups that are not empty, oldest first.

@@ -131,7 +131,7 @@ fn log_damage(image: &Image, item: &DamagedItem, items: usize) {
     let topic = image.topics().by_id(key.0).map_or("(deleted)", |topic| topic.name.as_str());
     error!(
         partition = %format_args!("{topic}-{}", key.1), from = %span.first, to = %span.end, prefix = %RunName::prefix(key), items,
-        "records are missing or damaged in the object store. Their leader uploads them again if it still has them; otherwise \
+        "records are missing or damaged in the object store. A replica that still has them uploads them again; otherwise \
          `sapwood doctor` names the remedy. Check that nothing else deletes or changes objects there"
     );
 }

@@ -1,5 +1,6 @@
 //! `sapwood server restore`: a cluster comes back from its folder.
 
+mod advice;
 mod contents;
 mod neighbours;
 mod only_copy;

@@ -82,7 +82,7 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
     Tiered::with_tail(&folder).lose();
     let runs = folder.runs();
     let stranger = Tiered::beside(&folder);
-    let advice = stranger.await_advice("foreign backups");
+    let advice = stranger.log.await_advice("foreign backups");
     assert!(advice.contains("sapwood server restore") && !advice.contains("claim"), "{advice}");
 
     let refusal = run_sapwood(&stranger.bootstrap(), "cluster backups claim -y")
@@ -121,7 +121,7 @@ async fn a_broker_without_its_store_is_unhealthy_and_a_download_needs_none() {
     old.broker
         .restart_with(|properties| _ = properties.remove("remote.store.url"))
         .expect("the broker restarts");
-    assert!(old.await_advice("object store of broker 1").contains("server restore --download"));
+    assert!(old.log.await_advice("object store of broker 1").contains("server restore --download"));
     run_sapwood(&old.bootstrap(), "cluster health").expect_err("its history cannot be read");
     drop(old);
 

@@ -26,7 +26,7 @@ const SEEK_PAUSE: Duration = Duration::from_secs(10);
 /// The time for which a confirmation allows offloads. It must last until the next round of retention or of disk pressure.
 const CONFIRMATION_VALIDITY: Duration = Duration::from_secs(30);
 
-/// The facts that a leader remembers between two examinations. It is empty on other replicas. No other lock is taken under its own.
+/// The facts that a leader remembers between two examinations. A follower has them only for a repair. No other lock is taken under its own.
 #[derive(Debug, Default)]
 pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<Notes>>>);
 
@@ -50,6 +50,10 @@ struct Notes {
     confirmation: Option<Confirmation>,
     /// The last full copy of a compacted log for the sake of `max.compaction.lag.ms`.
     copied_at: Option<Instant>,
+    /// The local start of the leader, while this follower keeps earlier records for a repair.
+    follower_repair_target: Option<Offset>,
+    /// The offset up to which this follower has repaired all that it can.
+    follower_repair_end: Offset,
 }
 
 /// The runs from the local start up to `end`, which a leader has read back intact, one after the other.
@@ -84,8 +88,9 @@ pub(super) enum Verdict {
 }
 
 impl UploadProgress {
+    /// Drops the notes of a replica that uploads nothing, unless it waits for a repair.
     pub(super) fn forget(&self) {
-        *self.0.lock() = None;
+        self.0.lock().take_if(|notes| notes.follower_repair_target.is_none());
     }
 
     pub(super) fn note_failed_read(&self) {
@@ -132,6 +137,26 @@ impl UploadProgress {
         let valid =
             confirmation.filter(|it| it.epoch == epoch && it.at.elapsed() < CONFIRMATION_VALIDITY);
         valid.map_or(Offset::ZERO, |it| it.end)
+    }
+
+    /// Notes that a follower must repair the runs before the leader's local start. Returns whether that is new.
+    pub(super) fn want_follower_repair(&self, leader_start: Offset) -> bool {
+        self.with(|notes| notes.follower_repair_target.replace(leader_start).is_none())
+    }
+
+    pub(super) fn follower_repair_target(&self) -> Option<Offset> {
+        self.0.lock().as_ref()?.follower_repair_target
+    }
+
+    pub(super) fn finish_follower_repair(&self, end: Offset) {
+        self.with(|notes| {
+            notes.follower_repair_target = None;
+            notes.follower_repair_end = end;
+        });
+    }
+
+    pub(super) fn follower_repair_end(&self) -> Offset {
+        self.0.lock().as_ref().map_or(Offset::ZERO, |notes| notes.follower_repair_end)
     }
 
     fn with<T>(&self, work: impl FnOnce(&mut Notes) -> T) -> T {

@@ -1,16 +1,20 @@
 //! Repairs: a leader uploads the records of a missing or damaged run again, while it still has them.
 //!
 //! The new run belongs to the same span, so the metadata and the earlier backups count it without a change. It also has the same name,
-//! unless the old one is unknown or begins before the local start. A compacted log is copied as a whole instead.
+//! unless the old one is unknown or begins before the local start. A compacted log is copied as a whole instead. A [follower] repairs
+//! the runs that its leader has already offloaded.
+
+mod follower;
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::ReportDamage;
+use engine::controller::{ApiError, ReportDamage};
 use engine::metadata::{Damage, DamagedItem, SpanRange, SpanRanges};
 use futures::future::{join, join_all};
 use parking_lot::Mutex;
+use platform::StoreError;
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::remote::{Run, RunName, SpanId};
 use tokio::time::Instant;
@@ -18,6 +22,7 @@ use tracing::{debug, info};
 
 use super::queue::Queue;
 use super::{TICK, Uploader, transfer};
+use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::damage::{Integrity, ObjectName};
@@ -41,11 +46,12 @@ pub(super) struct Repairs {
 /// The next run to upload again.
 #[derive(Debug)]
 struct Repair {
-    epoch: LeaderEpoch,
+    /// The number of the log's truncations when the repair was planned.
+    truncations: u64,
     span: SpanId,
     /// The offsets of the new run. Without `old`, it ends earlier if it is full.
     offsets: Range<Offset>,
-    /// The damaged run, if the leader knows its name.
+    /// The damaged run, if its name is known.
     old: Option<Run>,
 }
 
@@ -78,11 +84,25 @@ async fn schedule(uploader: &Uploader) {
         }
         let image = partitions.image();
         if *image.remote().damage() != queued || queued_at.elapsed() >= RETRY_INTERVAL {
+            let repaired = queued.runs().without(image.remote().damage().runs());
+            forget_replaced_runs(partitions, &repaired);
             queued = image.remote().damage().clone();
             queued_at = Instant::now();
             for key in image.remote().damaged_partitions() {
                 repairs.wanted.push(key);
             }
+        }
+    }
+}
+
+/// Makes the leaders list their runs again after a follower's repair, whose runs may have other names.
+fn forget_replaced_runs(partitions: &Partitions, repaired: &SpanRanges) {
+    for range in repaired.iter() {
+        let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
+        // Without the lock, a reader of the old name reports the damage again, and a sweep ends it.
+        let Ok(mut partition) = hosted.lock_briefly() else { continue };
+        if partition.forget_offloaded_runs(range.span.first..range.span.end) {
+            hosted.review_for(Chore::Upload);
         }
     }
 }
@@ -93,15 +113,21 @@ async fn work(uploader: &Uploader) {
         let claim = remote.uploads.repairs.wanted.next().await;
         remote.uploads.backoff.wait().await;
         let Some((hosted, _)) = partitions.hosted_with_config(claim.key) else { continue };
-        let Some(repair) = plan(uploader, &hosted) else { continue };
-        let epoch = repair.epoch;
-        let Some(name) = Box::pin(restore_run(uploader, &hosted, repair)).await else { continue };
+        if let Some(leader_start) = hosted.upload.follower_repair_target() {
+            if let Err(error) = Box::pin(follower::repair(uploader, &hosted, leader_start)).await {
+                // The fetcher asks again.
+                debug!(partition = %hosted.id, %error, "cannot repair runs from this replica");
+            }
+            continue;
+        }
+        let Some((epoch, repair)) = plan(uploader, &hosted) else { continue };
+        let Ok(Some(name)) = Box::pin(restore_run(uploader, &hosted, &repair)).await else {
+            continue;
+        };
         if let Ok(mut partition) = hosted.lock_briefly() {
             partition.note_runs(epoch, vec![name.run]);
         }
-        let cleared = vec![DamagedItem::Runs(SpanRange::of_run(&name))];
-        match Box::pin(partitions.report_damage(ReportDamage { found: Vec::new(), cleared })).await
-        {
+        match Box::pin(report_repair(partitions, &name)).await {
             Ok(()) => claim.requeue(),
             Err(error) => debug!(%error, "cannot report a repaired run; trying again"),
         }
@@ -109,8 +135,13 @@ async fn work(uploader: &Uploader) {
     }
 }
 
-/// Returns the next repair, if this broker leads the partition and has damaged records on its disk.
-fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<Repair> {
+async fn report_repair(partitions: &Partitions, name: &RunName) -> Result<(), ApiError> {
+    let cleared = vec![DamagedItem::Runs(SpanRange::of_run(name))];
+    partitions.report_damage(ReportDamage { found: Vec::new(), cleared }).await
+}
+
+/// Returns the leader epoch and the next repair, if this broker leads the partition and has damaged records on its disk.
+fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, Repair)> {
     let Uploader { partitions, remote } = uploader;
     let mut partition = hosted.lock_briefly().ok().filter(|_| remote.bucket.takes_uploads())?;
     let image = partitions.image();
@@ -136,59 +167,59 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<Repair> {
         Some(run) => run.first..run.end,
         None => tier.gap_at(from).map(|gap| gap.first..gap.end)?,
     };
-    Some(Repair { epoch, span: span.id, offsets: offsets.start.max(local_start)..offsets.end, old })
+    let offsets = offsets.start.max(local_start)..offsets.end;
+    let truncations = partition.log().truncations();
+    Some((epoch, Repair { truncations, span: span.id, offsets, old }))
 }
 
-/// Returns a run that has just been read intact, and has the first offset of the repair.
+/// Returns a run that has just been read intact, and has the first offset of the repair. `None` if the local records cannot be read, or
+/// the new run is damaged too.
 async fn restore_run(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
-    repair: Repair,
-) -> Option<RunName> {
+    repair: &Repair,
+) -> Result<Option<RunName>, StoreError> {
     let Uploader { partitions, remote } = uploader;
-    let is_intact = async |name| {
-        Some(remote.verify(partitions, ObjectName::Run(name)).await.ok()? == Integrity::Intact)
-    };
     if let Some(run) = repair.old {
         // The report may be outdated, or an operator may have put the object back.
         let name = RunName { partition: hosted.key(), run };
-        if is_intact(name).await? {
-            return Some(name);
+        if remote.verify(partitions, ObjectName::Run(name)).await? == Integrity::Intact {
+            return Ok(Some(name));
         }
     }
-    let name = upload_again(uploader, hosted, repair).await?;
-    if !is_intact(name).await? {
-        return None;
+    let Some(name) = upload_again(uploader, hosted, repair).await? else { return Ok(None) };
+    if remote.verify(partitions, ObjectName::Run(name)).await? != Integrity::Intact {
+        return Ok(None);
     }
     partitions.services.metrics.totals.remote_repaired_runs.increment();
     info!(partition = %hosted.id, from = %name.run.first, to = %name.run.end, "uploaded the records of a missing or damaged run again");
-    Some(name)
+    Ok(Some(name))
 }
 
 async fn upload_again(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
-    repair: Repair,
-) -> Option<RunName> {
+    repair: &Repair,
+) -> Result<Option<RunName>, StoreError> {
     let partitions = &uploader.partitions;
-    let Repair { epoch, span, offsets, old } = repair;
+    let Repair { truncations, span, old, .. } = *repair;
+    let Range { start: first, end: end_max } = repair.offsets;
     let object_bytes = partitions.config().remote.object_bytes as u64;
     let _reserved = uploader.reserve(old.map_or(object_bytes, |run| run.bytes)).await;
     let bytes_max = if old.is_some() { u64::MAX } else { object_bytes };
-    let mut records = transfer::read(partitions, hosted, offsets.clone(), false, bytes_max).await;
+    let mut records = transfer::read(partitions, hosted, first..end_max, false, bytes_max).await;
     // This gives the same name even to records without timestamps.
     records.youngest = old.map(|run| run.youngest);
-    let Range { start: first, end: end_max } = offsets;
     let choose_span = move |partition: &mut Partition, end: Offset| {
-        // A leader never truncates below its runs, so these are the records that were uploaded.
-        let still_leads = partition.leader().is_ok_and(|leader| leader.epoch() == epoch);
+        // After a truncation, these offsets may have other records than the store had.
+        let is_unchanged = partition.log().truncations() == truncations;
         let fits = if old.is_some() { end == end_max } else { first < end && end <= end_max };
-        (still_leads && fits).then_some(span)
+        (is_unchanged && fits).then_some(span)
     };
     let held = Arc::clone(hosted);
     let packed =
         partitions.blocking(move |it| transfer::pack(it, &held, first, records, choose_span)).await;
-    let (name, parts) = packed.ok()??;
-    uploader.put(&name.key(), parts).await.ok()?;
-    Some(name)
+    let Ok(Some((name, parts))) = packed else { return Ok(None) };
+    uploader.put(&name.key(), parts).await?;
+    Ok(Some(name))
 }

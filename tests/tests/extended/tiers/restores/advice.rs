@@ -1,0 +1,130 @@
+//! Following the advice of `doctor` and of the runbooks ends the problem, and loses no record.
+
+use std::fs;
+
+use protocol::ids::NodeId;
+use sapwood_tests::fixtures::cluster::{short_timeouts, succeeds_in_time};
+use sapwood_tests::fixtures::log_files::overwrite;
+use sapwood_tests::fixtures::replicas::until;
+use sapwood_tests::fixtures::restores::restore;
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::process::{Cluster, wait};
+
+use crate::tiers::log::Log;
+use crate::tiers::{END, HISTORY, LIMIT, Tiered};
+
+/// Starts three brokers that notice any damage at once.
+fn start_cluster(folder: &Folder) -> Cluster {
+    let cluster = Cluster::start_with(3, |id, properties| {
+        short_timeouts(id, properties);
+        folder.configure(properties);
+        properties.set("remote.scrub.interval.ms", "600");
+    });
+    cluster.expect("three brokers")
+}
+
+#[tokio::test]
+async fn a_replica_that_has_missed_an_offload_repairs_the_store_when_it_is_started() {
+    let folder = Folder::create();
+    let mut cluster = start_cluster(&folder);
+    let log = Log::at(cluster.brokers[0].address());
+    log.create("--replica-assignment 1:2 -c min.insync.replicas=1 -c remote.storage.enable=true");
+    log.write(0..HISTORY);
+    wait::until("the runs", LIMIT, || (folder.runs().len() >= 14).then_some(()))
+        .expect("the topic is uploaded");
+    cluster.brokers[1].stop().expect("the follower stops");
+    log.run("topic alter logs -c local.retention.ms=1h");
+    log.await_offset(EARLIEST_LOCAL, HISTORY);
+
+    let names = folder.run_names();
+    fs::remove_file(folder.root().join(names[2].key())).expect("the run is removed");
+    overwrite(&folder.root().join(names[3].key()), 100, b"damage");
+    let trim = format!("topic trim logs -p 0 -o {}", names[3].run.end);
+    let names_both = || log.await_advice("records of logs-0").contains(&trim).then_some(());
+    wait::until_slowly("both runs", LIMIT, names_both).expect("doctor names them");
+
+    cluster.brokers[1].restart().expect("the follower starts");
+    until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
+    succeeds_in_time(&cluster, &["cluster", "health"]);
+    log.assert_has(0..HISTORY).await;
+}
+
+#[tokio::test]
+async fn a_broker_without_the_store_of_the_others_serves_the_history_once_it_has_their_url() {
+    let folder = Folder::create();
+    let mut cluster = start_cluster(&folder);
+    let log = Log::at(cluster.brokers[0].address());
+    log.create_with_history("--replica-assignment 1");
+    let restarted =
+        cluster.brokers[0].restart_with(|properties| _ = properties.remove("remote.store.url"));
+    restarted.expect("the broker restarts");
+    assert!(log.await_advice("object store of broker 1").contains("remote.store.url"));
+    log.await_offset(LATEST, HISTORY);
+    log.write(HISTORY..END);
+
+    let restarted = cluster.brokers[0].restart_with(|properties| folder.configure(properties));
+    restarted.expect("the broker restarts");
+    log.await_no_advice("object store of broker 1");
+    log.assert_has(0..END).await;
+}
+
+#[tokio::test]
+async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
+    let folder = Folder::create();
+    Tiered::with_tail(&folder).lose();
+    let mut tiered = Tiered::start_with(&folder, |properties| {
+        restore(properties.set("remote.store.read.only", "true"), "");
+    });
+    let advice = tiered.log.await_advice("object store of broker 1");
+    assert!(advice.contains("empty its directories, and restore it without"), "{advice}");
+
+    tiered.broker.kill();
+    let restarted = tiered.broker.restart_with(|properties| {
+        fs::remove_dir_all(properties.log_dir()).expect("the directory is emptied");
+        restore(properties.remove("remote.store.read.only"), "");
+    });
+    restarted.expect("the restored broker starts");
+    tiered.log.await_no_advice("object store of broker 1");
+    assert!(tiered.log.await_advice("foreign backups").contains("cluster backups claim"));
+    tiered.log.run("cluster backups claim -y");
+    tiered.log.await_no_advice("foreign backups");
+    tiered.log.await_offset(LATEST, END);
+    tiered.log.write(END..END + 64);
+    tiered.await_backup();
+    tiered.await_sweeps();
+    tiered.log.assert_has(0..END + 64).await;
+}
+
+#[tokio::test]
+async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
+    let shared = Folder::create();
+    let owner = Tiered::with_tail(&shared);
+    let mut stranger = Tiered::beside(&shared);
+    stranger.log.create_with_history("-p 1");
+    let advice = stranger.log.await_advice("foreign backups");
+    assert!(advice.contains("give each cluster its own remote.store.url"), "{advice}");
+
+    stranger.await_backup();
+    stranger.broker.stop().expect("the broker stops");
+    let own = Folder::create();
+    let restarted = stranger.broker.restart_with(|properties| own.configure(properties));
+    restarted.expect("the broker restarts");
+    let advice = stranger.log.await_advice("object store of broker 1");
+    assert!(advice.contains("copy all objects of the old one"), "{advice}");
+    for key in shared.keys() {
+        let copy = own.root().join(&key);
+        fs::create_dir_all(copy.parent().expect("a prefix")).expect("its directory");
+        // The other cluster's sweep may have deleted it since.
+        drop(fs::copy(shared.root().join(&key), copy));
+    }
+
+    for tiered in [&stranger, &owner] {
+        tiered.log.await_no_advice("object store of broker 1");
+        tiered.log.await_advice("foreign backups");
+        tiered.log.run("cluster backups discard -y");
+        tiered.log.await_no_advice("foreign backups");
+        tiered.await_sweeps();
+    }
+    stranger.log.assert_has(0..HISTORY).await;
+    owner.log.assert_has(0..END).await;
+}
