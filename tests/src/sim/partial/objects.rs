@@ -213,9 +213,12 @@ async fn strike_while_a_follower_is_down(
     for (key, content) in candidates {
         damage_object(stage, harm, key, &content);
     }
-    Box::pin(await_truth(stage)).await?;
-    // That may have passed in the middle of a sweep, which has found only some of them.
-    sleep(Duration::from_secs(15)).await;
+    // The follower finds the other kinds of damage by itself.
+    if matches!(harm, Harm::FlipBit) || stage.rng.random() {
+        Box::pin(await_truth(stage)).await?;
+    } else if stage.rng.random() {
+        stage.world.bucket.fail(StoreFault::Overloaded, Duration::from_secs(8));
+    }
     stage.start_stopped().await?;
     await_good_backup(stage, partitions).await?;
     stage.converge(tiered).await

@@ -126,19 +126,23 @@ impl Partitions {
         config: &TopicConfig,
     ) -> bool {
         let Some(remote) = &self.remote else { return false };
-        let is_starting = self.services.platform.clock.instant().since(remote.opened) < START_WAIT;
         let backoff = match listings::is_needed(partition, config) {
             true => &remote.uploads.listings.backoff,
             false => &remote.uploads.backoff,
         };
         let has_failed =
             backoff.has_failed_long() || remote.uploads.confirmations.backoff.has_failed_long();
-        let works = (is_starting || remote.bucket.takes_uploads()) && !has_failed;
+        let works = (remote.is_starting(self) || remote.bucket.takes_uploads()) && !has_failed;
         works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
     }
 }
 
 impl Remote {
+    /// Returns whether this process may still be looking for its backups in the store.
+    fn is_starting(&self, partitions: &Partitions) -> bool {
+        partitions.services.platform.clock.instant().since(self.opened) < START_WAIT
+    }
+
     /// Reads an object and [checks](ObjectName::verify) it. Its memory comes from the budget of the uploads.
     pub(crate) async fn verify(
         &self,

@@ -164,7 +164,7 @@ impl Change {
             let records = counted(records, "record");
             let topics = quoted(topics);
             consequence += &format!(
-                "; up to {records} of {topics} are on no disk, and stay missing until you copy their objects from the old store"
+                "; up to {records} of {topics} are on no leader's disk, and stay missing until you copy their objects from the old store, or a replica that has them returns"
             );
         }
         if self.confirm.dry_run {

@@ -13,20 +13,19 @@ use sapwood_tests::process::{Cluster, wait};
 use crate::tiers::log::Log;
 use crate::tiers::{END, HISTORY, LIMIT, Tiered};
 
-/// Starts three brokers that notice any damage at once.
+/// Starts three brokers that look for no damage.
 fn start_cluster(folder: &Folder) -> Cluster {
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         folder.configure(properties);
-        properties.set("remote.scrub.interval.ms", "600");
+        properties.set("remote.sweep.interval.ms", "3153600000000");
     });
     cluster.expect("three brokers")
 }
 
-#[tokio::test]
-async fn a_replica_that_has_missed_an_offload_repairs_the_store_when_it_is_started() {
-    let folder = Folder::create();
-    let mut cluster = start_cluster(&folder);
+/// Starts a cluster in which broker 2 is down, and has the only local copy of the history.
+fn miss_an_offload(folder: &Folder) -> (Cluster, Log) {
+    let mut cluster = start_cluster(folder);
     let log = Log::at(cluster.brokers[0].address());
     log.create("--replica-assignment 1:2 -c min.insync.replicas=1 -c remote.storage.enable=true");
     log.write(0..HISTORY);
@@ -35,17 +34,44 @@ async fn a_replica_that_has_missed_an_offload_repairs_the_store_when_it_is_start
     cluster.brokers[1].stop().expect("the follower stops");
     log.run("topic alter logs -c local.retention.ms=1h");
     log.await_offset(EARLIEST_LOCAL, HISTORY);
+    (cluster, log)
+}
 
+#[tokio::test]
+async fn a_replica_that_has_missed_an_offload_finds_and_repairs_damage_when_it_is_started() {
+    let folder = Folder::create();
+    let (mut cluster, log) = miss_an_offload(&folder);
     let names = folder.run_names();
     fs::remove_file(folder.root().join(names[2].key())).expect("the run is removed");
-    overwrite(&folder.root().join(names[3].key()), 100, b"damage");
-    let trim = format!("topic trim logs -p 0 -o {}", names[3].run.end);
-    let names_both = || log.await_advice("records of logs-0").contains(&trim).then_some(());
-    wait::until_slowly("both runs", LIMIT, names_both).expect("doctor names them");
+    overwrite(&folder.root().join(names[5].key()), 100, b"damage");
 
     cluster.brokers[1].restart().expect("the follower starts");
     until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
     succeeds_in_time(&cluster, &["cluster", "health"]);
+    log.assert_has(0..HISTORY).await;
+}
+
+#[tokio::test]
+async fn a_replica_that_has_missed_an_offload_keeps_its_records_for_a_new_bucket() {
+    let folder = Folder::create();
+    let (mut cluster, log) = miss_an_offload(&folder);
+    // The follower may not know that the last batch is committed.
+    let last_run = *folder.run_names().last().expect("a run");
+    let saved = fs::read(folder.root().join(last_run.key())).expect("the run");
+    fs::rename(folder.root(), folder.root().with_file_name("lost")).expect("the bucket is lost");
+    fs::create_dir(folder.root()).expect("a new bucket");
+
+    cluster.brokers[1].restart().expect("the follower starts");
+    assert!(log.await_advice("object store of broker 1").contains("cluster backups init"));
+    succeeds_in_time(&cluster, &["cluster", "backups", "init", "-y"]);
+    let path = folder.root().join(last_run.key());
+    fs::create_dir_all(path.parent().expect("a prefix")).expect("its directory");
+    fs::write(path, saved).expect("the run is put back");
+    until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
+    for offset in [0, last_run.run.first.get() - 1] {
+        let is_served = || log.fetch(offset).0.is_none().then_some(());
+        wait::until("a repaired run", LIMIT, is_served).expect("it is served");
+    }
     log.assert_has(0..HISTORY).await;
 }
 

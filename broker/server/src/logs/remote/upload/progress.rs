@@ -10,6 +10,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use tokio::time::Instant;
 
 use super::is_uploaded;
+use super::repairs::FollowerRepair;
 use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 
@@ -50,10 +51,7 @@ struct Notes {
     confirmation: Option<Confirmation>,
     /// The last full copy of a compacted log for the sake of `max.compaction.lag.ms`.
     copied_at: Option<Instant>,
-    /// The local start of the leader, while this follower keeps earlier records for a repair.
-    follower_repair_target: Option<Offset>,
-    /// The offset up to which this follower has repaired all that it can.
-    follower_repair_end: Offset,
+    follower_repair: Option<FollowerRepair>,
 }
 
 /// The runs from the local start up to `end`, which a leader has read back intact, one after the other.
@@ -90,7 +88,7 @@ pub(super) enum Verdict {
 impl UploadProgress {
     /// Drops the notes of a replica that uploads nothing, unless it waits for a repair.
     pub(super) fn forget(&self) {
-        self.0.lock().take_if(|notes| notes.follower_repair_target.is_none());
+        self.0.lock().take_if(|notes| notes.follower_repair.is_none());
     }
 
     pub(super) fn note_failed_read(&self) {
@@ -139,24 +137,15 @@ impl UploadProgress {
         valid.map_or(Offset::ZERO, |it| it.end)
     }
 
-    /// Notes that a follower must repair the runs before the leader's local start. Returns whether that is new.
-    pub(super) fn want_follower_repair(&self, leader_start: Offset) -> bool {
-        self.with(|notes| notes.follower_repair_target.replace(leader_start).is_none())
+    pub(super) fn follower_repair(&self) -> Option<FollowerRepair> {
+        self.0.lock().as_ref()?.follower_repair
     }
 
-    pub(super) fn follower_repair_target(&self) -> Option<Offset> {
-        self.0.lock().as_ref()?.follower_repair_target
-    }
-
-    pub(super) fn finish_follower_repair(&self, end: Offset) {
-        self.with(|notes| {
-            notes.follower_repair_target = None;
-            notes.follower_repair_end = end;
-        });
-    }
-
-    pub(super) fn follower_repair_end(&self) -> Offset {
-        self.0.lock().as_ref().map_or(Offset::ZERO, |notes| notes.follower_repair_end)
+    pub(super) fn set_follower_repair(&self, progress: Option<FollowerRepair>) {
+        // Most followers never need notes.
+        if self.follower_repair() != progress {
+            self.with(|notes| notes.follower_repair = progress);
+        }
     }
 
     fn with<T>(&self, work: impl FnOnce(&mut Notes) -> T) -> T {

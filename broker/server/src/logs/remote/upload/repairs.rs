@@ -20,6 +20,7 @@ use storage::remote::{Run, RunName, SpanId};
 use tokio::time::Instant;
 use tracing::{debug, info};
 
+pub(super) use self::follower::FollowerRepair;
 use super::queue::Queue;
 use super::{TICK, Uploader, transfer};
 use crate::logs::Partitions;
@@ -113,12 +114,8 @@ async fn work(uploader: &Uploader) {
         let claim = remote.uploads.repairs.wanted.next().await;
         remote.uploads.backoff.wait().await;
         let Some((hosted, _)) = partitions.hosted_with_config(claim.key) else { continue };
-        if let Some(leader_start) = hosted.upload.follower_repair_target() {
-            if let Err(error) = Box::pin(follower::repair(uploader, &hosted, leader_start)).await {
-                // The fetcher asks again.
-                debug!(partition = %hosted.id, %error, "cannot repair runs from this replica");
-            }
-            continue;
+        if let Some(progress) = hosted.upload.follower_repair() {
+            follower::attempt(uploader, &hosted, progress).await;
         }
         let Some((epoch, repair)) = plan(uploader, &hosted) else { continue };
         let Ok(Some(name)) = Box::pin(restore_run(uploader, &hosted, &repair)).await else {

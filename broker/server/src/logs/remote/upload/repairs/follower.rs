@@ -1,23 +1,25 @@
 //! Repairs by a follower. One that has missed an offload may have the last copy of a run that was damaged since.
 //!
-//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first uploads the records again.
+//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first checks the runs, and repairs them.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::ApiError;
-use engine::metadata::Image;
+use engine::controller::{ApiError, ReportDamage};
+use engine::metadata::{DamagedItem, SpanRange, SpanRanges};
+use futures::FutureExt;
 use platform::{Cursor, Retries, Store, StoreError};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
-use storage::remote::{Run, RunName, Span};
+use storage::remote::{RemoteLog, Run, RunIndex, RunName, Span};
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::warn;
 
-use super::{Repair, Uploader, report_repair, restore_run};
+use super::{Repair, TICK, Uploader, report_repair, restore_run};
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
+use crate::logs::remote::damage::{Integrity, ObjectName};
 
 /// The number of attempts to read the records of one run. The follower's own copy may be damaged too.
 const READ_ATTEMPTS: usize = 5;
@@ -28,7 +30,7 @@ const READ_PAUSE: Duration = Duration::from_secs(1);
 /// The reason why a follower must try its repairs again.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RepairError {
-    #[error("the store takes no uploads")]
+    #[error("the store has no backup of this cluster, or cannot be reached")]
     NoUploads,
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -38,9 +40,28 @@ pub(super) enum RepairError {
     Controller(ApiError),
 }
 
+/// The progress of a follower that keeps records before its leader's local start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::logs::remote::upload) enum FollowerRepair {
+    /// The runs before this offset wait for their check.
+    Wanted(Offset),
+    /// The same, after a failure that was logged.
+    Delayed(Offset),
+    /// The follower has repaired all that it can before this offset.
+    Done(Offset),
+}
+
+/// The runs of a partition that a listing has shown, in ascending order.
+#[derive(Debug, Default)]
+struct Listed {
+    all: Vec<Run>,
+    /// Those whose objects have a possible length.
+    plausible: Vec<Run>,
+}
+
 impl Partitions {
-    /// Returns whether a follower must keep its records before the leader's local start for now, because their runs are damaged. If so,
-    /// this queues their repair.
+    /// Returns whether a follower must keep its records before the leader's local start for now. If so, this queues the check of their
+    /// runs. Otherwise the caller must delete them at once.
     pub(crate) fn keeps_for_repair(
         &self,
         hosted: &HostedPartition,
@@ -48,101 +69,157 @@ impl Partitions {
         leader_start: Offset,
     ) -> bool {
         let Some(remote) = &self.remote else { return false };
-        let offsets = partition.offsets();
-        if leader_start <= offsets.local_start || remote.bucket.is_read_only() {
+        let local = partition.offsets();
+        let up_to = leader_start.min(local.high_watermark);
+        if up_to <= local.local_start || remote.bucket.is_read_only() {
             return false;
         }
-        let from = offsets.local_start.max(hosted.upload.follower_repair_end());
-        let up_to = leader_start.min(offsets.last_stable);
-        if first_damaged(&self.image(), hosted, from..up_to).is_none() {
-            return false;
+        let image = self.image();
+        // A follower in the ISR learns of an offload at once, and its leader has just read those runs.
+        let known = image.partition(&hosted.id.topic, hosted.id.partition);
+        let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.services.node_id));
+        let history = image.remote().log(hosted.key()).filter(|log| !log.is_compacted);
+        let is_needed = history.is_some_and(|log| {
+            log.start.max(local.local_start) < log.end().min(up_to) && !is_in_sync
+        });
+        let next = match hosted.upload.follower_repair() {
+            _ if !is_needed => None,
+            Some(FollowerRepair::Done(end)) if end >= up_to => None,
+            Some(FollowerRepair::Delayed(_)) => Some(FollowerRepair::Delayed(up_to)),
+            _ => Some(FollowerRepair::Wanted(up_to)),
+        };
+        hosted.upload.set_follower_repair(next);
+        if next.is_some() {
+            remote.uploads.repairs.wanted.push(hosted.key());
         }
-        if hosted.upload.want_follower_repair(leader_start) {
-            info!(partition = %hosted.id, "this replica has records that the object store has lost; it uploads them again before it catches up");
-        }
-        remote.uploads.repairs.wanted.push(hosted.key());
-        true
+        next.is_some()
     }
 }
 
-/// Uploads the damaged records before the leader's local start, as far as this follower can. It may then delete them.
-pub(super) async fn repair(
+/// Makes one attempt at the repairs that a follower waits for. After a failure, its fetcher asks again.
+pub(super) async fn attempt(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
-    leader_start: Offset,
+    progress: FollowerRepair,
+) {
+    let (FollowerRepair::Wanted(up_to) | FollowerRepair::Delayed(up_to)) = progress else { return };
+    match Box::pin(repair(uploader, hosted, up_to)).await {
+        Ok(()) => hosted.upload.set_follower_repair(Some(FollowerRepair::Done(up_to))),
+        Err(_) if progress == FollowerRepair::Delayed(up_to) => {}
+        Err(_) if uploader.remote.is_starting(&uploader.partitions) => {}
+        Err(error) => {
+            warn!(partition = %hosted.id, %error, "this replica cannot catch up until it has checked that the object store has its old records");
+            hosted.upload.set_follower_repair(Some(FollowerRepair::Delayed(up_to)));
+        }
+    }
+}
+
+/// Uploads the local records before `up_to` whose runs are damaged, as far as this follower can.
+async fn repair(
+    uploader: &Uploader,
+    hosted: &Arc<HostedPartition>,
+    up_to: Offset,
 ) -> Result<(), RepairError> {
+    let partitions = &uploader.partitions;
     if !uploader.remote.bucket.takes_uploads() {
         return Err(RepairError::NoUploads);
     }
+    // A listing that begins later shows every run that this log counts.
+    let Some(log) = partitions.image().remote().log(hosted.key()).cloned() else { return Ok(()) };
     let local = hosted.lock_briefly().map_err(RepairError::Partition)?.offsets();
-    let listed = list_runs(uploader, hosted, local.local_start..local.end).await?;
-    // The metadata may show a repair only later, so this remembers the progress.
-    let mut from = local.local_start;
-    loop {
-        let image = uploader.partitions.image();
-        let Some(damaged) = first_damaged(&image, hosted, from..leader_start) else { break };
-        let Some(repair) = plan(&image, hosted, damaged, &listed)? else {
-            warn!(partition = %hosted.id, from = %damaged.first, "this replica cannot repair the rest of the damaged runs: it lacks their end, or its records may be others");
+    let listed = list_runs(uploader, hosted, &log, local.local_start..local.end).await?;
+    let mut damaged =
+        find_damage(uploader, hosted, &log, &listed, local.local_start..up_to).await?;
+    if damaged.is_empty() {
+        return Ok(());
+    }
+    let found = damaged.iter().map(DamagedItem::Runs).collect();
+    let report = ReportDamage { found, cleared: Vec::new() };
+    partitions.report_damage(report).await.map_err(RepairError::Controller)?;
+    // The leader looks for the new names when it sees the damage end, so it must first see it begin.
+    sleep(2 * TICK).await;
+    while let Some(range) = damaged.iter().min_by_key(|range| range.span.first) {
+        let Some(repair) = plan(hosted, &log, range.span, &listed.all)? else {
+            warn!(partition = %hosted.id, from = %range.span.first, "this replica cannot repair the other damaged runs: it lacks their end or the outcome of a transaction, or its records may be others");
             break;
         };
-        from = match restore_with_retries(uploader, hosted, &repair).await? {
-            Some(name) => {
-                report_repair(&uploader.partitions, &name)
-                    .await
-                    .map_err(RepairError::Controller)?;
-                name.run.end
-            }
-            None => repair.offsets.end,
-        };
+        let mut end = repair.offsets.end;
+        if let Some(name) = restore_with_retries(uploader, hosted, &repair).await? {
+            report_repair(partitions, &name).await.map_err(RepairError::Controller)?;
+            end = name.run.end;
+        }
+        assert!(end > range.span.first, "each repair has the first damaged offset");
+        damaged.remove(range.between(range.span.first, end));
     }
-    hosted.upload.finish_follower_repair(leader_start);
     Ok(())
 }
 
-/// Returns the first damaged offsets of a history within a range.
-fn first_damaged(image: &Image, hosted: &HostedPartition, within: Range<Offset>) -> Option<Span> {
-    let log = image.remote().log(hosted.key()).filter(|log| !log.is_compacted)?;
-    for range in image.remote().damage().in_log(hosted.key(), log) {
-        let first = range.span.first.max(within.start);
-        let end = range.span.end.min(within.end);
-        if first < end {
-            return Some(Span { first, end, ..range.span });
-        }
-    }
-    None
-}
-
-/// Lists the runs that count and overlap the local offsets, and at most one page of later ones, in ascending order.
+/// Lists the runs that count and overlap the local offsets, and at most one page of later ones.
 async fn list_runs(
     uploader: &Uploader,
     hosted: &HostedPartition,
+    log: &RemoteLog,
     local: Range<Offset>,
-) -> Result<Vec<Run>, StoreError> {
+) -> Result<Listed, StoreError> {
     let prefix = RunName::prefix(hosted.key());
-    let mut runs: Vec<Run> = Vec::new();
+    let mut listed = Listed::default();
     let mut next = Some(Cursor::Start);
     while let Some(cursor) = next {
         let page = Retries::MANY.run(|| uploader.remote.bucket.list(&prefix, &cursor)).await?;
-        let image = uploader.partitions.image();
-        let Some(log) = image.remote().log(hosted.key()) else { break };
-        for name in page.objects.iter().filter_map(|object| RunName::parse(&object.key)) {
+        for object in &page.objects {
+            let Some(name) = RunName::parse(&object.key) else { continue };
             if log.contains(&name.run) && name.run.end > local.start {
-                runs.push(name.run);
+                listed.all.push(name.run);
+                if RunIndex::allows_length(&name, object.bytes) {
+                    listed.plausible.push(name.run);
+                }
             }
         }
-        next = page.next.filter(|_| runs.last().is_none_or(|run| run.first < local.end));
+        next = page.next.filter(|_| listed.all.last().is_none_or(|run| run.first < local.end));
     }
-    Ok(runs)
+    Ok(listed)
+}
+
+/// Returns the offsets of a range that no intact run has.
+///
+/// Reading all runs would delay each restart. So this trusts the listing, unless there is any sign of damage in the partition.
+async fn find_damage(
+    uploader: &Uploader,
+    hosted: &HostedPartition,
+    log: &RemoteLog,
+    listed: &Listed,
+    within: Range<Offset>,
+) -> Result<SpanRanges, StoreError> {
+    let Uploader { partitions, remote } = uploader;
+    let partition = hosted.key();
+    let mut needed = SpanRanges::default();
+    for range in SpanRange::of_log(partition, log) {
+        let Span { first, end, .. } = range.span;
+        needed.insert(range.between(first.max(within.start), end.min(within.end)));
+    }
+    let names = Vec::from_iter(listed.plausible.iter().map(|&run| RunName { partition, run }));
+    let missing = needed.without(&names.iter().map(SpanRange::of_run).collect());
+    let has_damage = partitions.image().remote().damage().in_log(partition, log).next().is_some();
+    if missing.is_empty() && !has_damage {
+        return Ok(missing);
+    }
+    for name in names {
+        let range = SpanRange::of_run(&name);
+        let verify = || remote.verify(partitions, ObjectName::Run(name)).boxed();
+        if needed.overlaps(range) && Retries::MANY.run(verify).await? == Integrity::Intact {
+            needed.remove(range);
+        }
+    }
+    Ok(needed)
 }
 
 /// Returns the repair of the first run with damaged offsets, or `None` if this follower is not sure to have its records.
 fn plan(
-    image: &Image,
     hosted: &HostedPartition,
+    log: &RemoteLog,
     damaged: Span,
     listed: &[Run],
 ) -> Result<Option<Repair>, RepairError> {
-    let Some(log) = image.remote().log(hosted.key()) else { return Ok(None) };
     let partition = hosted.lock_briefly().map_err(RepairError::Partition)?;
     let local = partition.offsets();
     // The index of a run names the aborted transactions, so their outcome must be known.
