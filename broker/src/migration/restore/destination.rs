@@ -26,8 +26,8 @@ pub(super) struct DestinationArgs {
 }
 
 impl DestinationArgs {
-    /// Returns the new cluster.
-    pub(super) fn resolve(&self, node: &Node) -> Result<Destination, Failure> {
+    /// Returns the new cluster. If the command only `verifies` a backup, its brokers do not matter.
+    pub(super) fn resolve(&self, node: &Node, verifies: bool) -> Result<Destination, Failure> {
         let configured = node.config.node.cluster_id.as_ref();
         if let Some((given, configured)) = self.cluster_id.as_ref().zip(configured)
             && given != configured
@@ -39,10 +39,13 @@ impl DestinationArgs {
         }
         let random = || ClusterId::from_random(node.platform.random.uuid().as_u128()).to_string();
         let cluster_id = self.cluster_id.as_ref().or(configured).cloned().unwrap_or_else(random);
-        let listed = match self.brokers.is_empty() {
-            true => default_brokers(&node.config)?,
-            false => self.brokers.clone(),
-        };
+        let mut listed = self.brokers.clone();
+        if listed.is_empty() {
+            listed = match default_brokers(&node.config) {
+                Err(_) if verifies => vec![(node.config.cluster.node_id, None)],
+                brokers => brokers?,
+            };
+        }
         // Sorted, so that the order on the command line does not make a node differ from the others.
         let mut brokers = BTreeMap::new();
         for (id, rack) in listed {

@@ -79,7 +79,7 @@ impl Restore {
     pub(crate) async fn restore(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let node = Node::open(&self.node)?;
         let is_dry_run = self.dry_run || self.verify;
-        let to = self.destination.resolve(&node)?;
+        let to = self.destination.resolve(&node, self.verify)?;
         let is_alone = destination::is_alone(&node.config, &to);
         let is_pinned = self.choice.backup.is_some() && self.destination.has_id(&node.config);
         if !(is_dry_run || is_alone || is_pinned) {
@@ -140,7 +140,7 @@ impl Restore {
     /// Returns the backup of the *new* cluster for which the restore would be refused.
     pub(crate) async fn superseding_backup(&self) -> Result<Option<BackupName>, Failure> {
         let node = Node::open(&self.node)?;
-        let id = self.destination.resolve(&node)?.cluster_id;
+        let id = self.destination.resolve(&node, self.verify)?.cluster_id;
         node.superseding_backup(&id).await
     }
 
