@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
+use protocol::replication::required_in_sync;
 
 use super::completion::is_complete;
 use super::failures::{Condition, Conditions, Key};
@@ -69,6 +70,11 @@ impl Draft {
     pub(super) fn topic_rules(&self, topic: &TopicName) -> TopicRules {
         let nothing = ConfigValues::new();
         self.rules.topic(self.image.configs().of_topic(topic).map_or(&nothing, |values| values))
+    }
+
+    /// Returns the least size of a partition's ISR for `acks=all`.
+    pub(super) fn required_in_sync(&self, topic: &TopicName, partition: &Partition) -> usize {
+        required_in_sync(self.topic_rules(topic).min_insync_replicas, partition.settled_replicas())
     }
 
     /// Returns the image with all decisions so far.

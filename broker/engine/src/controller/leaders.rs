@@ -206,6 +206,8 @@ fn settled(
     }
     if let Some(id) = concerned.filter(|id| leader.is_some_and(|leader| leader != *id))
         && holds_up_leader(draft.image().is_own_topic(&topic.name), event, condition(id))
+        // An unreachable follower may still fetch. Without it, `acks=all` would fail for sure.
+        && !(is_unreachable(id) && isr.len() <= draft.required_in_sync(&topic.name, partition))
     {
         isr.retain(|other| *other != id);
     }

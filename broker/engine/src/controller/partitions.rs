@@ -300,12 +300,14 @@ fn check_proposed(
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
-    let is_own = draft.image().is_own_topic(topic);
+    let staying = partition.isr.iter().filter(|id| change.isr.contains(id)).count();
+    let is_needed =
+        draft.image().is_own_topic(topic) || staying < draft.required_in_sync(topic, partition);
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let brokers = draft.image().brokers();
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
-        brokers.check_in_sync(*id, Some(epoch), is_own).map_err(|why| {
+        brokers.check_in_sync(*id, Some(epoch), is_needed).map_err(|why| {
             let message = format!("broker {id} cannot join the ISR: it {why}");
             ApiError::new(ErrorCode::IneligibleReplica, message)
         })?;

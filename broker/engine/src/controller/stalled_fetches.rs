@@ -11,7 +11,6 @@
 //! too, and its followers must stay in the ISR to be elected.
 
 use protocol::ids::NodeId;
-use protocol::replication::required_in_sync;
 
 use super::Controller;
 use super::completion::without;
@@ -47,8 +46,7 @@ impl Controller {
     fn bypass(&mut self, now: Now, key: Key, stalled: &[NodeId], draft: &mut Draft) {
         let Some((topic, partition)) = draft.partition(key.0, key.1) else { return };
         let Some(leader) = partition.leader else { return };
-        let min_insync_replicas = draft.topic_rules(&topic).min_insync_replicas;
-        let required = required_in_sync(min_insync_replicas, partition.settled_replicas());
+        let required = draft.required_in_sync(&topic, &partition);
         // A leader that is alone in the ISR could never be replaced, so two are wanted at least.
         let wanted = required.max(2);
         let remaining = without(&partition.isr, stalled);

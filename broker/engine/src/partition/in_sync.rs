@@ -89,6 +89,28 @@ impl<W: Waiter> Partition<W> {
         Some(LeaderPosition { start, end, epoch_start, high_watermark, acknowledged })
     }
 
+    /// Returns the followers that the ISR needs to reach its minimum, although their brokers are marked as read-only. They still
+    /// ask for records, so those brokers are only unreachable. Members of the ISR come first, so that it does not change back and forth.
+    pub fn needed_followers(
+        &self,
+        min_insync_replicas: i32,
+        is_read_only: impl Fn(NodeId) -> bool,
+    ) -> Vec<NodeId> {
+        let Ok(leader) = self.leader() else { return Vec::new() };
+        let replicas = leader.replicas();
+        let others = replicas.in_sync_followers().filter(|id| !is_read_only(*id)).count();
+        let lacking = leader.required_in_sync(min_insync_replicas).saturating_sub(1 + others);
+        let fetching = replicas.ends().map(|(id, _)| id);
+        let mut needed = Vec::new();
+        for id in replicas.in_sync_followers().chain(fetching) {
+            let is_candidate = is_read_only(id) && !replicas.is_paused(id) && !needed.contains(&id);
+            if is_candidate && needed.len() < lacking {
+                needed.push(id);
+            }
+        }
+        needed
+    }
+
     /// Returns the ISR change to propose now. It counts as pending from then on. For `serves` see
     /// [`Replicas::proposal`](super::Replicas::proposal).
     pub fn propose(

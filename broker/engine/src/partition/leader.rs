@@ -134,6 +134,11 @@ impl Leader {
         &self.replicas
     }
 
+    /// Returns the least size of the ISR for this `min.insync.replicas`.
+    pub(super) fn required_in_sync(&self, min_insync_replicas: i32) -> usize {
+        required_in_sync(min_insync_replicas, self.settled)
+    }
+
     /// Returns whether enough replicas are in sync for this `min.insync.replicas`.
     pub fn has_enough_in_sync(&self, min_insync_replicas: i32) -> bool {
         let required = required_in_sync(min_insync_replicas, self.settled);

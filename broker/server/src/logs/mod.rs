@@ -218,7 +218,10 @@ impl Partitions {
     }
 
     /// Returns a partition and the configuration of its topic, if this broker hosts it.
-    fn hosted_with_config(&self, key: Key) -> Option<(Arc<HostedPartition>, Arc<TopicConfig>)> {
+    pub(crate) fn hosted_with_config(
+        &self,
+        key: Key,
+    ) -> Option<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topic = self.registry.topics().by_id(key.0).cloned()?;
         let config = Arc::clone(&topic.config());
         Some((Arc::clone(topic.partition(key.1)?), config))

@@ -58,8 +58,15 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let mut blocked = Vec::new();
         for hosted in candidates {
             let is_own = image.is_own_topic(&hosted.id.topic);
-            let serves = |id, epoch| image.brokers().check_in_sync(id, epoch, is_own).is_ok();
+            let config = broker.partitions.hosted_with_config(hosted.key());
+            let min_insync_replicas = config.map_or(1, |(_, config)| config.min_insync_replicas);
+            let brokers = image.brokers();
+            let is_read_only = |id| brokers.get(id).is_some_and(|broker| broker.read_only);
             let proposal = hosted.lock_briefly().map(|mut held| {
+                let needed = held.needed_followers(min_insync_replicas, is_read_only);
+                let serves = |id, epoch| {
+                    brokers.check_in_sync(id, epoch, is_own || needed.contains(&id)).is_ok()
+                };
                 let proposal = held.propose(now, lag_max, serves);
                 // Only the periodic check lets it rest, or each record of a busy partition would wake this task.
                 if !(is_periodic && held.rest()) {

@@ -3,12 +3,16 @@
 use std::os::unix::process::CommandExt;
 use std::time::Duration;
 
+use protocol::ErrorCode;
+use protocol::fields::text;
+use protocol::ids::TopicName;
 use sapwood_tests::fixtures::cluster::{await_all_brokers, run_cli, succeeds_in_time};
 use sapwood_tests::fixtures::doctor::{doctor, rows};
 use sapwood_tests::fixtures::replicas::{create, nodes, until, write};
 use sapwood_tests::process::{
     Child, Cluster, CmdOutput, Sapwood, free_port, ran, run_sapwood, sapwood_command, signal, wait,
 };
+use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -222,6 +226,40 @@ async fn a_broker_that_advertises_an_unreachable_address_does_not_lead() {
     let cause = format!("cause | false | Broker 3 ({nowhere}) is down or unreachable");
     let at = cluster.brokers[0].address().to_string();
     await_rows(&[&cause], || health(&at).into_iter().take(1).collect());
+}
+
+/// Previously, `acks=all` failed although the broker could fetch, and its `acks=1` records were discarded when the other one returned.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a session timeout"]
+async fn an_unreachable_broker_fills_the_isr_and_acknowledges_nothing_that_only_it_has() {
+    let nowhere = format!("127.0.0.1:{}", free_port());
+    let cluster = Cluster::start_with(4, |id, properties| {
+        if id == 4 {
+            properties.set("advertised.listeners", &format!("PLAINTEXT://{nowhere}"));
+        }
+    });
+    let mut cluster = cluster.expect("four brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    // This topic shows when the controller has found the broker to be unreachable.
+    let at = cluster.brokers[0].address().to_string();
+    run_sapwood(&at, "topic create witness --replica-assignment 1:2:4 -c min.insync.replicas=2")
+        .expect("a topic");
+    let witness = TopicName::new("witness").expect("a valid name");
+    until(&client, &witness, |_, isr| isr == nodes(&[1, 2])).await;
+    let topic = create(&client, 1, &[3, 4], 2).await;
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
+    write(&client, &topic, 1, 0..10).await;
+
+    cluster.brokers[2].stop().expect("the leader stops");
+    let mut unreachable = RawClient::connect(cluster.brokers[3].address());
+    let mut request = one_record("witness", 1_000).with_acks(1);
+    request.topic_data[0].name = text(topic.as_str()).into();
+    let produce = || {
+        let code = unreachable.call(9, &request).responses[0].partition_responses[0].error_code;
+        assert_ne!(code, 0, "the other replica would discard this record");
+        (code == ErrorCode::NotEnoughReplicas.code()).then_some(())
+    };
+    wait::until("the broker to lead", LIMIT, produce).expect("it refuses");
 }
 
 /// KIP-352. The new replica cannot catch up, because its broker is down.

@@ -27,17 +27,18 @@ impl Brokers {
     /// of its last fetch, if there was one: offsets that the broker reported before a restart are no longer valid
     /// (KIP-903). The leader checks the ISR changes that it proposes, and the controller checks the replicas that join the ISR (KIP-497).
     ///
-    /// A full broker keeps copying the internal topics, so that groups can drain the backlog.
+    /// A broker that is full or unreachable passes only if its replica `is_needed`: it is one of an internal topic, so that groups can
+    /// drain the backlog, or the ISR would be too small without it.
     pub fn check_in_sync(
         &self,
         id: NodeId,
         epoch: Option<i64>,
-        is_internal: bool,
+        is_needed: bool,
     ) -> Result<(), &'static str> {
         match self.get(id) {
             None => Err("is not registered"),
             Some(broker) if !broker.may_lead() => Err("is fenced or shutting down"),
-            Some(broker) if broker.read_only && !is_internal => {
+            Some(broker) if broker.read_only && !is_needed => {
                 Err("is unreachable, or cannot write")
             }
             Some(broker) if epoch.is_some_and(|epoch| broker.epoch != epoch) => {

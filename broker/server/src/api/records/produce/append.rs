@@ -155,12 +155,20 @@ impl ProduceContext {
     fn awaited_replicas(&self, durability: Durability, partition: &Partition) -> Option<i32> {
         match durability.acks {
             Acks::All => Some(durability.min_insync_replicas),
-            // A follower may have been elected since its last fetch. Only its next one rules that out.
-            Acks::Leader if !self.lease.is_confirmed() => {
-                partition.leader().is_ok_and(|leader| leader.can_be_replaced()).then_some(1)
+            Acks::Leader if partition.leader().is_ok_and(|leader| leader.can_be_replaced()) => {
+                // A follower may have been elected since its last fetch. Only its next one rules that out.
+                let may_be_replaced = !self.lease.is_confirmed() || self.is_unreachable();
+                may_be_replaced.then_some(1)
             }
             Acks::Leader | Acks::None => None,
         }
+    }
+
+    /// Returns whether the controller has found that other brokers cannot reach this one. It then elects any better replica at once,
+    /// because no follower could catch up for a handover. A broker without space has the same mark, but appends nothing anyway.
+    fn is_unreachable(&self) -> bool {
+        let image = self.broker.controller.peek_image();
+        image.brokers().get(self.broker.node_id).is_some_and(|broker| broker.read_only)
     }
 
     /// Adds a message to an error if a full disk has caused it.
