@@ -77,6 +77,8 @@ pub(crate) enum PeerResponse<T> {
     Given(T),
     /// The broker is up, but has refused the question or does not know it.
     Withheld,
+    /// The request failed, as it does if the broker's port is closed.
+    Failure,
     /// The broker did not respond in time.
     Silence,
 }
@@ -85,7 +87,7 @@ impl<T> PeerResponse<T> {
     pub(crate) fn given(self) -> Option<T> {
         match self {
             Self::Given(answer) => Some(answer),
-            Self::Withheld | Self::Silence => None,
+            Self::Withheld | Self::Failure | Self::Silence => None,
         }
     }
 }
@@ -118,7 +120,8 @@ async fn query_broker<T: DeserializeOwned>(
             false => Box::pin(broker.fetch_report("console", id, question)).await,
         }
     };
-    let Ok(Ok(json)) = timeout(wait, answer).await else { return PeerResponse::Silence };
+    let Ok(answer) = timeout(wait, answer).await else { return PeerResponse::Silence };
+    let Ok(json) = answer else { return PeerResponse::Failure };
     let answer = json.and_then(|json| {
         let parse = || serde_json::from_slice(&json).ok();
         broker.platform().workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)

@@ -51,6 +51,8 @@ pub(crate) struct Member {
     pub(crate) address: String,
     pub(crate) rack: Option<Arc<str>>,
     pub(crate) status: Status,
+    /// True if this node's request got neither an answer nor a refusal. The broker may be running behind a broken link.
+    pub(crate) has_timed_out: bool,
     /// The time at which it was fenced, if any broker that responds has seen that.
     pub(crate) fenced_since: Option<TimestampMs>,
     pub(crate) leaders: usize,
@@ -100,9 +102,11 @@ impl ClusterSnapshot {
             let registered = image.brokers().get(id)?;
             // A node that is only a controller may lack the settings to connect to brokers.
             let may_connect = is_broker || controller.is_none() || registered.fenced;
-            let is_silent = matches!(answer, PeerResponse::Silence) && may_connect;
+            let has_timed_out = matches!(answer, PeerResponse::Silence);
+            let is_silent =
+                (has_timed_out || matches!(answer, PeerResponse::Failure)) && may_connect;
             let status = Status::of(registered, is_silent, controller.is_some());
-            Some(Member::new(registered, status, answer.given()))
+            Some(Member { has_timed_out, ..Member::new(registered, status, answer.given()) })
         });
         let voters = quorum.voters.iter().map(|voter| {
             let is_unheard = voter.heard_ago().is_none_or(|ago| ago > VOTER_SILENCE_MAX);

@@ -48,8 +48,12 @@ impl Nodes {
     pub(super) fn any(&mut self) -> Option<Connection> {
         self.open.retain(|_, connection| !connection.is_spent());
         self.bootstrap.take_if(|connection| connection.is_spent());
-        let ordinary = || self.open.iter().find(|((_, lane), _)| *lane == Lane::Ordinary);
-        self.bootstrap.as_ref().or_else(|| Some(ordinary()?.1)).cloned()
+        let ordinary = self.open.iter().filter(|((_, lane), _)| *lane == Lane::Ordinary);
+        // The caller may have chosen its bootstrap broker because another one is cut off, and has outdated metadata.
+        let is_other =
+            |connection: &&Connection| Some(connection.address()) != self.answered.as_ref();
+        let preferred = ordinary.map(|(_, connection)| connection).min_by_key(is_other);
+        self.bootstrap.as_ref().or(preferred).cloned()
     }
 
     pub(super) fn note_reached(&mut self, advertised: &Address) {

@@ -50,7 +50,7 @@ pub struct UnavailableBroker {
     pub address: String,
     /// `broker.rack`.
     pub rack: Option<String>,
-    /// True if the active controller has fenced it.
+    /// True if the active controller has fenced it. An observer within the cluster also needs a refused connection to be sure.
     pub is_fenced: bool,
     /// True if it responds to the observer, so that it is not down.
     pub responds: bool,

@@ -200,6 +200,12 @@ fn a_broker_behind_a_firewall_gives_up_its_lease() {
         let page = lab.clients.run(|| http::get(address, "/")).expect("a page").body;
         assert!(page.contains("This node (1) is cut off from the active controller"), "{page}");
         assert!(page.contains("cannot reach broker 1 (no metadata arrives)"), "{page}");
+        let address = (Host(2).ip(), CONSOLE_PORT).into();
+        let page = lab.clients.run(|| http::get(address, "/")).expect("a page").body;
+        assert!(page.contains("down or unreachable from node 2"), "{page}");
+        let health = lab.run_cli_via(Host(2), &["cluster", "health", "-o", "json"]);
+        assert!(health.out.contains("cannot reach broker 1"), "{health:?}");
+        assert!(!health.out.contains("no active controller"), "{health:?}");
     };
     let broken =
         broken_promises(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);

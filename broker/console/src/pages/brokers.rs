@@ -82,7 +82,9 @@ pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
         Status::ReadOnly => badge("degraded", "read-only"),
         Status::Fenced => badge("degraded", "fenced"),
         Status::Silent => badge("degraded", "not responding"),
-        Status::Down if snapshot.is_cut_off => badge("degraded", "unreachable"),
+        Status::Down if snapshot.is_cut_off || member.has_timed_out => {
+            badge("degraded", "unreachable")
+        }
         Status::Down => badge("critical", "down"),
     };
     html! { (status) @if snapshot.controller == Some(member.id) { " " (badge("planned", "controller")) } }

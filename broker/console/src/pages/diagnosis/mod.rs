@@ -286,7 +286,9 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
                 id: member.id,
                 address: member.address.clone(),
                 rack: member.rack.as_deref().map(str::to_owned),
-                is_fenced: snapshot.controller.is_some() && member.status != Status::Silent,
+                is_fenced: snapshot.controller.is_some()
+                    && member.status != Status::Silent
+                    && !member.has_timed_out,
                 responds: member.status == Status::Fenced,
                 fenced_since: since.map(|at| words::time(at, snapshot.taken)),
             });
