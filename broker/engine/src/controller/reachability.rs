@@ -61,9 +61,13 @@ impl Controller {
     pub(super) fn is_unreachable(&self, now: Now, id: NodeId, epoch: i64) -> bool {
         let others = || self.image.brokers().active().filter(|other| other.id != id);
         let half = others().count() / 2;
+        // Of only two brokers, either may be at fault. But an earlier finding stands, or the broker would take `acks=1` records again
+        // that the return of a third one discards.
+        let is_marked = self.image.brokers().get(id).is_some_and(|broker| broker.read_only);
+        let named_max = if is_marked { half.max(1) } else { half };
         let reports = others().filter_map(|other| self.unreachable.get(&other.id));
         let valid = reports
-            .filter(|(report, expiry)| now.instant < *expiry && report.brokers.len() <= half);
+            .filter(|(report, expiry)| now.instant < *expiry && report.brokers.len() <= named_max);
         valid.filter(|(report, _)| report.brokers.contains(&(id, epoch))).count() > half
     }
 }

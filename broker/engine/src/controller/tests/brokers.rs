@@ -254,6 +254,10 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
     assert!(leads_after(&mut stage, &[]), "the reports have expired");
     stage.call(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
     assert!(leads_after(&mut stage, &[(3, 1)]), "broker 2 reaches nobody, so it is ignored");
+
+    assert!(!leads_after(&mut stage, &[(2, 1), (3, 1)]));
+    stage.call(BrokerGone { id: NodeId(3), epoch: 3 }).expect("a current epoch");
+    assert!(!leads_after(&mut stage, &[(2, 1)]), "the loss of a witness changes nothing");
 }
 
 /// Regression: a broker that could not write kept its leaderships, and producers waited until someone freed space.
