@@ -213,8 +213,8 @@ async fn strike_while_a_follower_is_down(
     for (key, content) in candidates {
         damage_object(stage, harm, key, &content);
     }
-    // The follower finds the other kinds of damage by itself.
-    if matches!(harm, Harm::FlipBit) || stage.rng.random() {
+    // The follower finds only the damage that a listing shows. An object that is cut within its index still has a possible length.
+    if matches!(harm, Harm::FlipBit | Harm::Truncate) || stage.rng.random() {
         Box::pin(await_truth(stage)).await?;
     } else if stage.rng.random() {
         stage.world.bucket.fail(StoreFault::Overloaded, Duration::from_secs(8));
