@@ -71,10 +71,13 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     second.node(NODE).die(Crash::PowerCut);
     stage.fault_counts.insert("seconds of the restore", began.elapsed().as_secs() as u32);
 
-    // Otherwise, the broker would reuse the memory that the restore has freed.
-    mi_collect(true);
-    let memory_before = resident_megabytes()?;
+    let memory_without_broker = resident_megabytes()?;
     second.start_stopped().await?;
+    // The broker has only just begun to list its runs.
+    let memory_before = resident_megabytes()?;
+    stage
+        .fault_counts
+        .insert("megabytes at the start", memory_before.saturating_sub(memory_without_broker));
     stage.fault_counts.insert(
         "milliseconds until an old offset is read",
         read_old_offset(&second).await?.as_millis() as u32,
@@ -192,6 +195,8 @@ fn longest_pause_of_backups(stage: &Stage) -> Duration {
 
 /// Returns the memory of this process, without its code.
 fn resident_megabytes() -> Result<u32> {
+    // The allocator keeps freed memory for a second of real time, which is minutes of simulated time.
+    mi_collect(true);
     let status = fs::read_to_string("/proc/self/status")?;
     let line =
         status.lines().find_map(|line| line.strip_prefix("RssAnon:")).context("no RssAnon")?;
