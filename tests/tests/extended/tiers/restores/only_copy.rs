@@ -1,7 +1,10 @@
 //! No default and no advice loses the only copy of some records.
 
+use std::collections::BTreeSet;
 use std::fs;
 
+use client::wording::size;
+use engine::metadata::backup::{Backup, BackupKind};
 use protocol::fields::text;
 use protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -89,8 +92,15 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
         .expect_err("it was not restored");
     assert!(format!("{refusal:?}").contains("was not restored from"), "{refusal:?}");
     let loss = stranger.log.run("cluster backups discard --dry-run");
-    // The runs have 4.0 MiB. The tails of the kept backups add up to 0.2.
-    assert!(loss.contains("\n4.") && loss.contains(" MiB of \"logs\""), "{loss}");
+    // The tails of the kept backups count too. Their size depends on how far the uploads were behind.
+    let mut tails = BTreeSet::new();
+    for name in folder.backups().iter().filter(|name| name.kind != BackupKind::Empty) {
+        // The stranger's own backups have no tails, and may expire meanwhile.
+        let Ok(content) = fs::read(folder.root().join(name.key())) else { continue };
+        tails.extend(Backup::decode(&content).expect("a backup").tails);
+    }
+    let bytes = runs.iter().map(|run| run.bytes).chain(tails.iter().map(|tail| tail.bytes)).sum();
+    assert!(loss.contains(&format!("\n{} of \"logs\"", size(bytes))), "{loss}");
     stranger.await_sweeps();
     assert_eq!(folder.runs(), runs);
 }
