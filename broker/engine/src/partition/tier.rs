@@ -270,14 +270,20 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Forgets the runs with these offsets, if the history has any of them. Returns whether the leader must list its runs again.
-    pub fn forget_offloaded_runs(&mut self, offsets: Range<Offset>) -> bool {
-        let history = self.offsets().start..self.log.start_offset();
-        let Some(tier) = self.tier.as_deref_mut() else { return false };
-        if offsets.start.max(history.start) >= offsets.end.min(history.end) {
+    /// Notes that the damage of these offsets has ended. Returns whether the leader must list its runs again.
+    ///
+    /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded runs were repaired by others.
+    pub fn note_end_of_damage(&mut self, offsets: Range<Offset>) -> bool {
+        let local_start = self.log.start_offset();
+        let Some(tier) = self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) else {
+            return false;
+        };
+        let first = offsets.start.max(tier.log.start);
+        let end = offsets.end.min(tier.log.end());
+        if first >= end || (first >= local_start && tier.covered_from(first) >= end) {
             return false;
         }
-        tier.runs.retain(|run| run.end <= offsets.start || run.first >= offsets.end);
+        tier.runs.retain(|run| run.end <= first || run.first >= end);
         tier.is_listed = false;
         true
     }

@@ -96,13 +96,13 @@ async fn schedule(uploader: &Uploader) {
     }
 }
 
-/// Makes the leaders list their runs again after a follower's repair, whose runs may have other names.
+/// Makes the leaders list their runs again if they may not know the names of the repaired ones.
 fn forget_replaced_runs(partitions: &Partitions, repaired: &SpanRanges) {
     for range in repaired.iter() {
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
         // Without the lock, a reader of the old name reports the damage again, and a sweep ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
-        if partition.forget_offloaded_runs(range.span.first..range.span.end) {
+        if partition.note_end_of_damage(range.span.first..range.span.end) {
             hosted.review_for(Chore::Upload);
         }
     }
