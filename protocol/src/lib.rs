@@ -33,6 +33,7 @@ pub mod messages;
 pub mod placement;
 pub mod replication;
 pub mod sasl;
+pub mod system_topics;
 pub mod tags;
 pub mod traffic;
 pub mod varint;

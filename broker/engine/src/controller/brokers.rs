@@ -226,7 +226,7 @@ impl Controller {
         let unproven = std::mem::take(&mut self.unproven);
         unproven.into_iter().for_each(|(topic, index)| finish(topic, index, draft));
         if broker.fenced && !next.fenced {
-            self.grow_internal_topics(draft);
+            self.grow_system_topics(draft);
         }
         match next.fenced {
             true => self.sessions.forget(request.id),

@@ -93,7 +93,14 @@ impl Controller {
     ) -> Result<(), ApiError> {
         let UpdateFeatures { updates, validate_only, known } = request;
         draft.attempt(validate_only, |draft| {
-            updates.into_iter().try_for_each(|update| self.update_one(update, &known, draft))
+            for update in updates {
+                let is_takeover = *update.name == *REGISTRY_VERSION;
+                self.update_one(update, &known, draft)?;
+                if is_takeover {
+                    self.grow_system_topics(draft);
+                }
+            }
+            Ok(())
         })
     }
 

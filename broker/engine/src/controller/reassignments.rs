@@ -21,7 +21,8 @@
 use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, PartitionIndex, TopicName};
+use protocol::ids::{NodeId, PartitionIndex};
+use protocol::system_topics::SystemTopic;
 
 use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
@@ -110,16 +111,22 @@ impl Controller {
         })
     }
 
-    /// Adds replicas to the coordinators' topics if they were created when the cluster had too few brokers. Otherwise a cluster that
-    /// started with one broker would lose all committed offsets and transactions if it lost that broker.
-    pub(super) fn grow_internal_topics(&self, draft: &mut Draft) {
-        let (options, cordoned) = (&self.options, self.cordoned(draft));
-        for (topic, factor) in [
-            (TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor),
-            (TopicName::TRANSACTION_STATE, options.transactions_replication_factor),
-            (TopicName::SHARE_GROUP_STATE, options.share_state_replication_factor),
-        ] {
-            grow(topic, factor, &cordoned, draft);
+    /// Adds replicas to the system topics if they were created when the cluster had too few
+    /// brokers. Otherwise a cluster that started with one broker would lose its offsets,
+    /// transactions and schemas with that broker.
+    pub(super) fn grow_system_topics(&self, draft: &mut Draft) {
+        let cordoned = self.cordoned(draft);
+        for topic in SystemTopic::ALL {
+            let factor = match topic {
+                // Until the takeover, the replicas are the choice of another registry or of a link.
+                SystemTopic::Schemas if !draft.image().is_registry_topic(topic.name()) => continue,
+                SystemTopic::ConsumerOffsets | SystemTopic::Schemas | SystemTopic::ZooKeeper => {
+                    self.options.offsets_replication_factor
+                }
+                SystemTopic::TransactionState => self.options.transactions_replication_factor,
+                SystemTopic::ShareGroupState => self.options.share_state_replication_factor,
+            };
+            grow(topic.name(), factor, &cordoned, draft);
         }
     }
 }

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
+use protocol::ids::TopicName;
 use sapwood_tests::fixtures::cluster::{short_timeouts, succeeds_in_time};
+use sapwood_tests::fixtures::replicas;
 use sapwood_tests::fixtures::restores::restore;
 use sapwood_tests::fixtures::tiers::{Folder, await_backup};
 use sapwood_tests::process::{Cluster, Sapwood, wait};
+use sapwood_tests::test_client::TestClient;
 
 use super::{Api, LIMIT, compact_away, enable, record, run, start};
 
@@ -15,6 +18,8 @@ fn cluster_with(topic: &str) -> (Cluster, Vec<Api>) {
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         enable(properties);
+        // Otherwise the brokers would add a third replica to a topic with two.
+        properties.set("offsets.topic.replication.factor", "2");
     });
     let cluster = cluster.expect("three brokers");
     run(&cluster.brokers[0], &format!("topic create _schemas -c cleanup.policy=compact {topic}"));
@@ -67,6 +72,19 @@ async fn one_of_two_versions_that_contradict_each_other_is_rejected() {
         let versions = apis[0].ask(&format!("GET /subjects/{subject}/versions")).await;
         assert_eq!(versions, Ok(vec![1].into()), "the third broker sees it at once");
     }
+}
+
+#[tokio::test]
+async fn the_schemas_of_a_single_broker_get_replicas_when_the_cluster_grows() {
+    let mut cluster = Cluster::of_one().expect("a broker");
+    cluster.brokers[0].restart_with(enable).expect("the broker restarts");
+    Api::of(&cluster.brokers[0]).register("kept", &record("a", "int")).await.expect("an id");
+    for _ in 0..2 {
+        cluster.join("broker").expect("another broker");
+    }
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = TopicName::new(TopicName::SCHEMAS).expect("a name");
+    replicas::until(&client, &topic, |_, in_sync| in_sync.len() == 3).await;
 }
 
 #[tokio::test]
