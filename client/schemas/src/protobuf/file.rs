@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use prost::Message;
-use prost_reflect::prost_types::FileDescriptorProto;
+use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 use prost_reflect::{DynamicMessage, ReflectMessage, Value};
 
 use super::size::Size;
@@ -56,6 +56,9 @@ impl File {
             None => parse_text(name, text, size)?,
         };
         outline::check(&proto, size)?;
+        if sent.is_none() {
+            move_map_entries_last(&mut proto.message_type);
+        }
         // Kafka Connect uses Confluent's options without importing them.
         let uses_meta = options::qualify_meta(&mut proto) && proto.package() != "confluent";
         if uses_meta && !proto.dependency.iter().any(|name| name.ends_with(builtin::META)) {
@@ -69,6 +72,18 @@ impl File {
         // With locations, the linker takes quadratic time for options and for errors.
         let proto = FileDescriptorProto { source_code_info: None, ..proto };
         Self { name: name.into(), dependencies: dependencies(&proto), proto, sent: None }
+    }
+}
+
+/// Records name a nested message by its index, and in a text, Confluent's parser counts only the
+/// declared messages. So the entries that the parser has generated for `map<…>` must follow those.
+fn move_map_entries_last(messages: &mut [DescriptorProto]) {
+    for message in messages {
+        // In a declared entry, the option has not been interpreted yet.
+        message.nested_type.sort_by_key(|nested| {
+            nested.options.as_ref().is_some_and(|options| options.map_entry())
+        });
+        move_map_entries_last(&mut message.nested_type);
     }
 }
 

@@ -159,7 +159,9 @@ fn nested_messages_keep_their_indexes_among_maps_and_groups() {
     for form in [Form::Stored, Form::Normalized] {
         let file = descriptor(&parse(&parse(LEGACY).text(form)));
         let nested = &file.message_type[2].nested_type;
-        assert_eq!([nested[0].name(), nested[2].name()], ["a", "Between"]);
+        // As in Confluent's parser, the entry of a map in a text has no index before a message.
+        let names = Vec::from_iter(nested.iter().map(|message| message.name()));
+        assert_eq!(names, ["a", "Between", "Item", "Other", "ZEntry"]);
     }
 }
 
@@ -322,7 +324,7 @@ fn values_round_trip_after_the_indexes_of_their_message() {
     let cases = [
         (None, order, vec![0]),
         (Some("shop.Empty"), json!({}), vec![2, 2]),
-        (Some("Order.Line"), json!({ "price": 0.0 }), vec![4, 0, 2]),
+        (Some("Order.Line"), json!({ "price": 0.0 }), vec![4, 0, 0]),
     ];
     for (message, value, indexes) in cases {
         let payload = schema.encode(&value, message).expect("a valid value");
@@ -476,4 +478,24 @@ fn deep_and_long_custom_options_are_refused() {
         let refusal = refusal(&text).to_string();
         assert!(refusal.contains(why), "{refusal}");
     }
+}
+
+/// Confluent's Python serializer sends a descriptor, and its Java deserializer parses our text.
+#[test]
+fn the_text_of_a_descriptor_keeps_the_indexes_of_messages_after_a_map() {
+    let declared = "message Paid { int32 a = 1; } message Refunded { int32 b = 1; }";
+    let text = proto3(&format!("message Events {{ map<string, string> labels = 1; {declared} }}"));
+    let mut file = descriptor(&parse(&text));
+    // protoc puts the entry of a map at the place of its field.
+    file.message_type[0].nested_type.sort_by_key(|message| message.name() != "LabelsEntry");
+    let sent = parse(&BASE64_STANDARD.encode(file.encode_to_vec()));
+    let paid = [4, 0, 2, 8, 7];
+    for form in [Form::Stored, Form::Normalized] {
+        let printed = sent.text(form);
+        // Java's parser counts the declared messages.
+        let names = printed.lines().filter_map(|line| line.strip_prefix("  message "));
+        assert_eq!(Vec::from_iter(names), ["LabelsEntry {", "Paid {", "Refunded {"], "{printed}");
+        assert_eq!(parse(&printed).decode(&paid), Ok(json!({"a": 7})));
+    }
+    assert_eq!(parse(&text).decode(&paid), Ok(json!({"b": 7})), "a text has Java's indexes");
 }

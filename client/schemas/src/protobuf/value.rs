@@ -56,11 +56,9 @@ fn read_index(payload: &mut &[u8]) -> Result<usize, String> {
     index.ok_or_else(|| "the record does not begin with the indexes of a Protobuf message".into())
 }
 
-/// Generated code counts the entries of maps as nested messages. Java's parser of texts does not.
+/// The descriptor has the order of Confluent's parser. An entry of a map is never a record.
 fn child(parent: &MessageDescriptor, index: usize) -> Option<MessageDescriptor> {
-    let is_declared = |message: &MessageDescriptor| !message.is_map_entry();
-    let counting_entries = parent.child_messages().nth(index).filter(is_declared);
-    counting_entries.or_else(|| parent.child_messages().filter(is_declared).nth(index))
+    parent.child_messages().nth(index).filter(|message| !message.is_map_entry())
 }
 
 fn named(file: &FileDescriptor, name: &str) -> Option<MessageDescriptor> {

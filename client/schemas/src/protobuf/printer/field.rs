@@ -8,6 +8,7 @@ use prost_reflect::{
 use super::Printer;
 use super::option::Setting;
 use crate::protobuf::field::{camel_case, entry_name, label};
+use crate::protobuf::options::is_map_entry;
 
 /// A field or an extension. The library has no common type for them.
 #[derive(Clone, Debug)]
@@ -39,11 +40,22 @@ impl From<FieldDescriptor> for Field {
         };
         let shape = match kind.as_message() {
             Some(_) if field.is_group() => Shape::Group,
-            Some(entry) if field.is_map() && is_own_entry(entry) => Shape::Map,
+            Some(entry) if field.is_map() && is_own_entry(entry) && !precedes_message(entry) => {
+                Shape::Map
+            }
             _ => Shape::Plain,
         };
         Self { declaration: Declaration::Field(field), kind, shape }
     }
+}
+
+/// Returns whether the entry of a map has a lower index than an ordinary message. It must then be
+/// printed as a message, because `map<…>` would change the index by which records name the other.
+fn precedes_message(entry: &MessageDescriptor) -> bool {
+    let Some(parent) = entry.parent_message() else { return false };
+    let index = entry.path().last().map_or(0, |index| index.unsigned_abs() as usize);
+    let mut later = parent.descriptor_proto().nested_type.iter().skip(index);
+    !later.all(is_map_entry)
 }
 
 impl From<ExtensionDescriptor> for Field {
@@ -67,6 +79,11 @@ impl Field {
     /// Returns the message that it defines, if it is a map or a group.
     pub(super) fn own_message(&self) -> Option<&MessageDescriptor> {
         self.kind.as_message().filter(|_| self.shape != Shape::Plain)
+    }
+
+    /// Returns whether it defines a message at its own place in the text.
+    pub(super) fn is_group(&self) -> bool {
+        self.shape == Shape::Group
     }
 
     fn proto(&self) -> &FieldDescriptorProto {

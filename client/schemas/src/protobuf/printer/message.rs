@@ -12,7 +12,7 @@ const FIELD_NUMBER_MAX: i32 = (1 << 29) - 1;
 
 /// The messages in a file or in a message that have not been printed yet.
 ///
-/// Records name a message by its index. A map or a group defines a message too, at the place of its
+/// Records name a message by its index. A group defines a message too, at the place of its
 /// field. So a declared message is printed before such a field, if its index requires that.
 pub(super) struct Nested {
     declared: VecDeque<(usize, MessageDescriptor)>,
@@ -135,14 +135,14 @@ impl Printer<'_> {
 
     /// Prints the messages that must precede those which these fields define.
     fn make_room(&mut self, fields: &[Field], nested: &mut Nested) {
-        let defined = fields.iter().filter_map(Field::own_message).count();
+        let defined = fields.iter().filter(|field| field.is_group()).count();
         if defined > 0 {
             self.messages_in_turn(nested);
             nested.next += defined;
         }
     }
 
-    /// Prints the messages up to the next index that belongs to a map or a group.
+    /// Prints the messages up to the next index that belongs to a group.
     pub(super) fn messages_in_turn(&mut self, nested: &mut Nested) {
         while let Some((_, message)) =
             nested.declared.pop_front_if(|(index, _)| *index <= nested.next)
