@@ -146,7 +146,7 @@ fn the_registry_speaks_confluents_http_and_refuses_other_sites() {
     assert_eq!(status("HEAD", ""), 200);
     assert_eq!(status("GET", "accept: text/html\r\n"), 406);
     assert_eq!(status("POST", "content-type: text/plain\r\n"), 415);
-    assert_eq!(status("GET", "host: rebound.example.com\r\n"), 421);
+    assert_eq!(status("GET", "host: rebound.example.com\r\nuser-agent: Mozilla/5.0\r\n"), 421);
     assert_eq!(status("DELETE", "origin: http://example.com\r\n"), 403);
 
     let configure = |body: &str| http::put(address, "/config", body).expect("a response");

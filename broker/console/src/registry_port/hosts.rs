@@ -1,4 +1,7 @@
 //! The host names under which the port serves. They prevent DNS rebinding, as those of the console do ([`crate::exposure`]).
+//!
+//! Only a browser can be tricked in that way. A program may use any name, such as `SERVICE.NAMESPACE`
+//! in Kubernetes, which looks like a public one.
 
 use std::net::SocketAddr;
 
@@ -35,7 +38,9 @@ impl Hosts {
 
     /// Returns whether a request is served. Simple probes omit the header, and browsers never do.
     pub(super) fn serves(&self, headers: &HeaderMap) -> bool {
-        let Some(value) = headers.get(header::HOST) else { return true };
+        let Some(value) = headers.get(header::HOST).filter(|_| may_be_browser(headers)) else {
+            return true;
+        };
         let address = value.to_str().ok().and_then(|text| text.parse::<Address>().ok());
         match (self, address) {
             (Self::All, _) => true,
@@ -46,6 +51,20 @@ impl Hosts {
             }
         }
     }
+}
+
+/// Returns whether a request may come from a browser.
+///
+/// A page can replace `User-Agent` and `Accept-Language`, but it can remove neither. Node's `fetch`
+/// sends `Accept-Language` too, but with `Sec-Fetch-Mode`, which a page cannot set, and which a
+/// browser never sends without `Sec-Fetch-Site`.
+fn may_be_browser(headers: &HeaderMap) -> bool {
+    let agent = headers.get(header::USER_AGENT);
+    agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
+        || headers.contains_key(header::ORIGIN)
+        || headers.contains_key("sec-fetch-site")
+        || (headers.contains_key(header::ACCEPT_LANGUAGE)
+            && !headers.contains_key("sec-fetch-mode"))
 }
 
 fn is_private(host: &str) -> bool {
@@ -63,7 +82,10 @@ mod tests {
     fn a_port_on_the_network_serves_private_names_but_no_foreign_site() {
         let hosts = Hosts::NamedOrPrivate(vec!["schemas.example.com".into()]);
         let serves = |name| {
-            hosts.serves(&HeaderMap::from_iter([(header::HOST, HeaderValue::from_static(name))]))
+            hosts.serves(&HeaderMap::from_iter([
+                (header::HOST, HeaderValue::from_static(name)),
+                (header::ACCEPT_LANGUAGE, HeaderValue::from_static("en")),
+            ]))
         };
         for name in [
             "schema-registry:8081",

@@ -10,7 +10,7 @@ mod refusal;
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -37,6 +37,9 @@ use super::site::{Limits, Site};
 const LIMITS: Limits =
     Limits { connections: 1_024, buffer_bytes: 64 << 10, head_wait: Duration::from_secs(120) };
 
+/// The length of the longest host name with its port.
+const HOST_BYTES_MAX: usize = 260;
+
 /// A port that serves the registry's API. The port of a broker responds with 503 until it is opened.
 #[derive(Debug)]
 pub struct RegistryPort {
@@ -48,6 +51,7 @@ pub struct RegistryPort {
 #[derive(Debug)]
 struct Door {
     hosts: Hosts,
+    refused_host: Once,
     backend: Backend,
 }
 
@@ -75,7 +79,7 @@ impl RegistryPort {
             false => Hosts::of_broker(config, address, port.address),
         };
         let broker = Arc::clone(&local.broker);
-        let door = Door { hosts, backend: Backend::Local(local) };
+        let door = Door { hosts, refused_host: Once::new(), backend: Backend::Local(local) };
         Ok(Self::serve(port, tls, door, broker, stopping))
     }
 
@@ -88,7 +92,11 @@ impl RegistryPort {
     ) -> io::Result<Self> {
         let port = Port::bind("SCHEMA_REGISTRY_LISTENERS", address).await?;
         let hosts = Hosts::new(names, address, port.address);
-        let door = Door { hosts, backend: Backend::Proxy(Box::new(Proxy::new(cluster))) };
+        let door = Door {
+            hosts,
+            refused_host: Once::new(),
+            backend: Backend::Proxy(Box::new(Proxy::new(cluster))),
+        };
         Ok(Self::serve(port, None, door, Arc::default(), stopping))
     }
 
@@ -135,7 +143,14 @@ impl Door {
     async fn answer(&self, from: &Visitor, request: Request) -> Result<RegistryReply, Refusal> {
         let (method, headers) = (request.method(), request.headers());
         if !self.hosts.serves(headers) {
-            return Err(Refusal::UnknownHost);
+            let host = headers.get(header::HOST).map(|host| host.as_bytes()).unwrap_or_default();
+            let host =
+                String::from_utf8_lossy(&host[..host.len().min(HOST_BYTES_MAX)]).into_owned();
+            // A page can repeat the request without end, so only the first one is logged.
+            self.refused_host.call_once(|| {
+                tracing::warn!(?host, "the schema registry has refused a browser's host name; add it to http.allowed.hosts if it is yours");
+            });
+            return Err(Refusal::UnknownHost(host));
         }
         // Another site can cause a read too, but the browser does not show it the response.
         if !method.is_safe() && is_cross_site(headers) {

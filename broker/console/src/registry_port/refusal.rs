@@ -11,7 +11,8 @@ use crate::login::Rejection;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
     Starting,
-    UnknownHost,
+    /// A browser has used this host name.
+    UnknownHost(String),
     CrossSite,
     NotAcceptable,
     UnsupportedMediaType,
@@ -41,7 +42,7 @@ impl Refusal {
             Self::NotAcceptable => (406, 406),
             Self::IncompleteBody => (408, 408),
             Self::UnsupportedMediaType => (415, 415),
-            Self::UnknownHost => (421, 421),
+            Self::UnknownHost(_) => (421, 421),
             Self::TooLarge => (422, 42209),
             Self::NoRoom | Self::Login(Rejection::Throttled) => (429, 429),
             Self::NotForwarded(_) => (503, 50003),
@@ -52,8 +53,10 @@ impl Refusal {
     fn message(self) -> String {
         let text = match self {
             Self::Starting => "The registry is starting. Try again",
-            Self::UnknownHost => {
-                "This port does not serve this host name. Use an IP address, or add the name to http.allowed.hosts"
+            Self::UnknownHost(host) => {
+                return format!(
+                    "This port does not serve browsers under the host name {host}. Use an IP address, or add the name to http.allowed.hosts"
+                );
             }
             Self::CrossSite => "A page of another site may not send this request",
             Self::NotAcceptable => "HTTP 406 Not Acceptable",
