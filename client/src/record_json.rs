@@ -11,21 +11,37 @@ use serde_json::{Value, json};
 
 use crate::consumer::Record;
 use crate::producer;
+use crate::untrusted::printable_json;
 
 /// The number of a field's bytes in one piece. It is a multiple of three, so that Base64 pads only the last piece.
 const PIECE_BYTES: usize = 3 << 12;
 
-/// Prints a record on one line.
-pub fn print(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
-    serde_json::to_writer(&mut *out, &document(record, |text| text.into()))?;
-    writeln!(out)
+/// Prints a record on one line, from which [`parse`] restores every byte. If `decoded` has JSON in
+/// place of the key or the value, that goes into the extra field `key_decoded` or `value_decoded`.
+pub fn print(
+    record: &Record,
+    decoded: Option<&Record>,
+    out: &mut (dyn Write + Send),
+) -> io::Result<()> {
+    let mut line = document(record, |text| text.into()).to_string();
+    if let Some(decoded) = decoded {
+        let closing_brace = line.pop();
+        let fields = [("key", &record.key, &decoded.key), ("value", &record.value, &decoded.value)];
+        for (name, bytes, json) in fields {
+            // The text is inserted as it is, because parsing would round long numbers.
+            if let Some(json) = json.as_ref().filter(|_| json != bytes) {
+                line += &format!(",\"{name}_decoded\":{}", String::from_utf8_lossy(json));
+            }
+        }
+        line.extend(closing_brace);
+    }
+    writeln!(out, "{}", printable_json(line))
 }
 
 /// Prints a record on several lines. Keys and values that are valid JSON are expanded.
 pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
     let opened = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| text.into());
-    serde_json::to_writer_pretty(&mut *out, &document(record, opened))?;
-    writeln!(out)
+    writeln!(out, "{}", printable_json(format!("{:#}", document(record, opened))))
 }
 
 /// Returns the line that [`print`] writes, in pieces of at most 72 KiB. The whole line can be six times as large as the record.
@@ -70,6 +86,7 @@ fn take_piece(rest: &mut Bytes, is_text: bool) -> String {
     }
     let whole = str::from_utf8(&rest[..most]).map_or_else(|cut| cut.valid_up_to(), str::len);
     let quoted = Value::from(String::from_utf8_lossy(&rest.split_to(whole))).to_string();
+    let quoted = printable_json(quoted);
     quoted[1..quoted.len() - 1].to_owned()
 }
 
@@ -173,7 +190,7 @@ mod tests {
                 value,
             };
             let mut line = Vec::new();
-            print(&record, &mut line).expect("a vector grows");
+            print(&record, None, &mut line).expect("a vector grows");
             let all = Vec::from_iter(pieces(record));
             assert!(all.iter().all(|piece| piece.len() <= 72 << 10));
             assert_eq!(all.concat().into_bytes(), line);

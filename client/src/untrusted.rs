@@ -14,6 +14,13 @@ pub fn printable_lines(text: impl Display) -> String {
     escape(&text.to_string(), |c| is_control(c) && !matches!(c, '\n' | '\t'))
 }
 
+/// Returns JSON text with the same meaning, but without the control characters that JSON allows in
+/// strings. Outside strings, the text must have no others than line feeds and tabs.
+pub fn printable_json(json: String) -> String {
+    // Most text is ASCII, and skips the slow path.
+    if json.bytes().all(|byte| byte < 0x7f) { json } else { printable_lines(json) }
+}
+
 /// Returns whether a character controls the terminal, or reverses the direction of the text around it.
 fn is_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')

@@ -6,6 +6,7 @@ use client::filter::{Conditions, Filter, Text, TimeRange};
 use client::moment::Moment;
 use protocol::ids::TimestampMs;
 use regex::bytes::Regex;
+use schemas::Part;
 
 use crate::clock;
 use crate::parse::header;
@@ -50,6 +51,18 @@ impl FilterArgs {
             times: TimeRange { from: self.from, to: self.to },
         };
         move |record| filter.matches(record) && self.matches_patterns(record)
+    }
+
+    /// Returns the parts of a record whose content the arguments look at.
+    pub(super) fn inspected_parts(&self) -> Vec<Part> {
+        let mut parts = Vec::new();
+        if self.key_contains.is_some() || self.key.is_some() {
+            parts.push(Part::Key);
+        }
+        if self.conditions.is_some() || self.value_contains.is_some() || self.grep.is_some() {
+            parts.push(Part::Value);
+        }
+        parts
     }
 
     /// Checks the arguments that only the commands have. A missing key or value does not match any expression.

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::consumer::Record;
+use client::untrusted::printable_json;
 use protocol::ids::TopicName;
 use serde_json::Value;
 use tokio::sync::Semaphore;
@@ -73,10 +74,15 @@ type Lookup = (SchemaId, TopicName, Part);
 
 #[derive(Clone, Debug)]
 enum Cached {
+    /// The schema, which the subject of this place has.
     Known(Arc<Schema>),
+    /// The schema, which only other subjects have.
+    Foreign(Arc<Schema>),
     /// The registry has it, but it cannot be parsed, for this reason.
     Invalid(String),
-    /// The registry did not show it at this time.
+    /// The registry refused to show it or one of its imports, at this time and for this reason.
+    Denied(Instant, String),
+    /// The registry did not have it at this time.
     Unknown(Instant),
 }
 
@@ -110,12 +116,15 @@ impl Decoder {
             let (id, topic, part) = &lookup;
             let cached = match self.fetch(id, &format!("{topic}-{}", part.name())).await {
                 Ok(cached) => cached,
+                Err(RegistryError::Refused { status: 401 | 403, message, .. }) => {
+                    Cached::Denied(Instant::now(), message)
+                }
                 Err(RegistryError::Refused { status: 400..500, .. }) => {
                     Cached::Unknown(Instant::now())
                 }
                 Err(error) => return self.pause(error),
             };
-            misses += usize::from(matches!(cached, Cached::Unknown(_)));
+            misses += usize::from(matches!(cached, Cached::Unknown(_) | Cached::Denied(..)));
             Arc::make_mut(&mut self.cache).insert(lookup, cached);
             if misses == MISSES_MAX || self.bytes >= 2 * BYTES_MAX {
                 return;
@@ -148,23 +157,48 @@ impl Decoder {
         self.decode(Part::Value, record)
     }
 
-    /// Returns the record with JSON text in place of its key and its value, if either of them can be decoded.
+    /// Returns the record with JSON text in place of its key and its value, if either of them can be
+    /// decoded. The text is on one line, and safe for a terminal.
     pub fn as_json(&self, record: &Record) -> Option<Record> {
-        let json = |part: Part| {
-            let Decoded { value, format, .. } = self.decode(part, record)?.ok()?;
-            // Parsing rounds long numbers, so JSON stays as it was written, unless it has several lines.
-            let written = part.unframe(record).map(|(_, [_, data])| data);
-            Some(match written.filter(|data| format == Format::Json && !data.contains(&b'\n')) {
-                Some(data) => Bytes::copy_from_slice(data),
-                None => value.to_string().into(),
-            })
-        };
-        let (key, value) = (json(Part::Key), json(Part::Value));
+        let key = self.part_as_json(Part::Key, record);
+        let value = self.part_as_json(Part::Value, record);
         (key.is_some() || value.is_some()).then(|| Record {
             key: key.or_else(|| record.key.clone()),
             value: value.or_else(|| record.value.clone()),
             ..record.clone()
         })
+    }
+
+    /// Returns the reason why a key or value that names a schema cannot be decoded. A filter that
+    /// looks at it cannot say that it does not match.
+    pub fn why_undecoded(&self, part: Part, record: &Record) -> Option<String> {
+        if let Some(decoded) = self.decode(part, record) {
+            return decoded.err();
+        }
+        let (id, payload) = part.unframe(record)?;
+        let may_be_long = part.may_be_long(record);
+        match self.cache.get(&(id.clone(), record.partition.topic.clone(), part)) {
+            Some(Cached::Foreign(schema)) if schema.decode(&payload.concat()).is_ok() => Some(
+                format!("its eight bytes may be a number, or have schema {id} of another subject"),
+            ),
+            _ if may_be_long => None,
+            Some(Cached::Unknown(_)) => Some(format!("the registry has no schema {id}")),
+            Some(_) => None,
+            None => Some(format!("its schema cannot be fetched: {}", self.failure()?)),
+        }
+    }
+
+    fn part_as_json(&self, part: Part, record: &Record) -> Option<Bytes> {
+        let Decoded { value, format, .. } = self.decode(part, record)?.ok()?;
+        let (_, [_, data]) = part.unframe(record)?;
+        // Parsing rounds long numbers, so JSON stays as it was written, unless it has several lines.
+        let is_one_line = || !data.contains(&b'\n') && !data.contains(&b'\r');
+        let text = if format == Format::Json && is_one_line() {
+            String::from_utf8_lossy(data).into_owned()
+        } else {
+            value.to_string()
+        };
+        Some(printable_json(text).into())
     }
 
     fn pause(&mut self, error: RegistryError) {
@@ -175,11 +209,14 @@ impl Decoder {
     fn decode(&self, part: Part, record: &Record) -> Option<Result<Decoded, String>> {
         let (id, payload) = part.unframe(record)?;
         match self.cache.get(&(id.clone(), record.partition.topic.clone(), part))? {
-            Cached::Known(schema) => Some(schema.decode(&payload.concat()).map(|value| Decoded {
-                value,
-                format: schema.format(),
-                id,
-            })),
+            // A long between 2^24 and 2^56 looks like an id and three bytes. Only the place's own
+            // subject is evidence that it is one.
+            Cached::Foreign(_) | Cached::Denied(..) if part.may_be_long(record) => None,
+            Cached::Known(schema) | Cached::Foreign(schema) => {
+                let value = schema.decode(&payload.concat());
+                Some(value.map(|value| Decoded { value, format: schema.format(), id }))
+            }
+            Cached::Denied(_, why) => Some(Err(format!("schema {id} cannot be fetched: {why}"))),
             Cached::Invalid(why) => Some(Err(format!("schema {id} cannot be parsed: {why}"))),
             Cached::Unknown(_) => None,
         }
@@ -194,8 +231,8 @@ impl Decoder {
             let Some((id, _)) = part.unframe(record) else { continue };
             let lookup = (id, record.partition.topic.clone(), part);
             let is_missing = match self.cache.get(&lookup) {
-                Some(Cached::Known(_) | Cached::Invalid(_)) => false,
-                Some(Cached::Unknown(at)) => at.elapsed() >= RETRY_INTERVAL,
+                Some(Cached::Known(_) | Cached::Foreign(_) | Cached::Invalid(_)) => false,
+                Some(Cached::Unknown(at) | Cached::Denied(at, _)) => at.elapsed() >= RETRY_INTERVAL,
                 None => true,
             };
             if is_missing && missing.len() < IDS_MAX && seen.insert(lookup.clone()) {
@@ -211,6 +248,8 @@ impl Decoder {
             SchemaId::Number(number) => self.fetch_by_number(*number, subject).await?,
         };
         let source = self.registry.source(&version).await?;
+        // The subject may have a context before it.
+        let is_own = version.subject.rsplit(':').next() == Some(subject);
         if let SchemaId::Number(number) = id
             && self.has_rival(*number, subject, &version, &source).await?
         {
@@ -224,7 +263,8 @@ impl Decoder {
             Schema::parse(&source)
         };
         Ok(match tokio::task::spawn_blocking(parse).await {
-            Ok(Ok(schema)) => Cached::Known(Arc::new(schema)),
+            Ok(Ok(schema)) if is_own => Cached::Known(Arc::new(schema)),
+            Ok(Ok(schema)) => Cached::Foreign(Arc::new(schema)),
             Ok(Err(invalid)) => Cached::Invalid(invalid.to_string()),
             Err(panic) => Cached::Invalid(panic.to_string()),
         })
@@ -268,6 +308,18 @@ impl Part {
     /// Returns whether this part of a record may name a schema.
     pub fn is_framed(self, record: &Record) -> bool {
         self.unframe(record).is_some()
+    }
+
+    /// Returns whether the data has the size of a plain long, and no header names its schema.
+    fn may_be_long(self, record: &Record) -> bool {
+        let data = match self {
+            Self::Key => record.key.as_deref(),
+            Self::Value => record.value.as_deref(),
+        };
+        let has_id_inside = |data: &[u8]| {
+            self.unframe(record).is_some_and(|(_, [_, payload])| payload.len() < data.len())
+        };
+        data.is_some_and(|data| data.len() == size_of::<i64>() && has_id_inside(data))
     }
 
     fn name(self) -> &'static str {

@@ -11,7 +11,7 @@ mod protobuf;
 mod registry;
 mod schema;
 
-pub use avro::{decode_container, is_container};
+pub use avro::{allow_large_values, decode_container, is_container};
 pub use decoder::{Decoded, Decoder, Part, SchemaId, frame};
 pub use difference::{Change, Line, difference, readable};
 pub use model::{Form, Format, Import, Incompatibility, Invalid, Policy, Source, Steps};

@@ -300,7 +300,10 @@ impl Scan {
         let headers =
             || format!("Only the first {} headers of a record are read.", Peek::HEADERS_MAX);
         let schemas = window.lacks_schemas.then(|| TOO_SLOW.to_owned());
-        skipped.or(window.lacks_headers.then(headers)).or(schemas)
+        let undecoded = window.why_undecoded.as_ref().map(|why| {
+            format!("Some records were searched without decoding: {}.", crate::text::cut(why, 200))
+        });
+        skipped.or(window.lacks_headers.then(headers)).or(schemas).or(undecoded)
     }
 
     /// Returns the offsets of a stretch that the page does not cover.

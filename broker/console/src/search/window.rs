@@ -76,6 +76,8 @@ pub(super) struct Window {
     pub(super) lacks_headers: bool,
     /// True if records were compared without decoding, because the registry was too slow.
     pub(super) lacks_schemas: bool,
+    /// The reason why the first value that names a schema was compared without decoding.
+    pub(super) why_undecoded: Option<String>,
     /// The records that have been read, but are compared only once their schemas are known.
     waiting: Vec<Record>,
     /// The time that is left for decoding.
@@ -205,6 +207,7 @@ impl Window {
             skipped: None,
             lacks_headers: false,
             lacks_schemas: false,
+            why_undecoded: None,
             waiting: Vec::new(),
             decode_time: DECODE_TIME,
             workspace: Workspace::new(user),
@@ -268,6 +271,13 @@ impl Window {
                 break;
             }
             let decoded = decoder.and_then(|decoder| decoder.as_json(&record));
+            let is_raw = decoded.as_ref().is_none_or(|decoded| decoded.value == record.value);
+            let may_be_missed =
+                is_raw && self.search.decodes.value && !self.search.filter.matches(&record);
+            if may_be_missed && self.why_undecoded.is_none() {
+                self.why_undecoded =
+                    decoder.and_then(|it| it.why_undecoded(schemas::Part::Value, &record));
+            }
             self.look_at(record, decoded.as_ref());
         }
         self.decode_time = deadline.saturating_duration_since(Instant::now());

@@ -88,6 +88,17 @@ impl Format {
         }
     }
 
+    /// Returns whether it prints a key or value in hexadecimal or Base64. Those stand for the
+    /// stored bytes, which a program may read back.
+    pub(super) fn is_binary(&self) -> bool {
+        self.pieces.iter().any(|piece| match piece {
+            Piece::Key(encoding) | Piece::Value(encoding) => {
+                matches!(encoding, Encoding::Hex | Encoding::Base64)
+            }
+            _ => false,
+        })
+    }
+
     /// Prints a record. `number` is the number of records printed before it.
     pub(super) fn print(
         &self,

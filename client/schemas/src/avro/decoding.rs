@@ -2,6 +2,7 @@
 //! are sorted.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{panic, thread};
 
 use apache_avro::error::Details;
@@ -18,7 +19,9 @@ use super::types::{Body, Definition, Kind, Type, Types};
 
 /// The maximum size of the decoded values. A few bytes can declare billions of nulls, or repeat a
 /// long field name.
-const OUTPUT_BYTES_MAX: usize = 2 << 20;
+static OUTPUT_BYTES_MAX: AtomicUsize = AtomicUsize::new(2 << 20);
+/// That limit in a process that serves only one user.
+const LARGE_OUTPUT_BYTES_MAX: usize = 512 << 20;
 /// The number of bytes that each value counts for, in addition to its text.
 const VALUE_BYTES: usize = 64;
 /// The maximum depth of the library's recursion on the caller's stack. A level takes 20 KB, or 35
@@ -28,6 +31,12 @@ const SHALLOW_DEPTH_MAX: usize = 24;
 const DEEP_STACK_BYTES: usize = 16 << 20;
 const TOO_LARGE: &str = "the value is too large to show";
 const MISMATCH: &str = "the decoded value does not match its schema";
+
+/// Lets this process decode Avro values of up to 512 MiB, instead of the 2 MiB that suit a server.
+/// Call it before the first value is decoded, because the library's limit is set only once.
+pub fn allow_large_values() {
+    OUTPUT_BYTES_MAX.store(LARGE_OUTPUT_BYTES_MAX, Ordering::Relaxed);
+}
 
 /// Calls `read`, and waits for it. It gets a thread with a large stack if the values can nest
 /// deeply.
@@ -61,10 +70,11 @@ impl<'a> Decoding<'a> {
     fn new(types: &'a Types, layout: &'a apache_avro::Schema) -> Result<Self, String> {
         // These limits hold for the whole process. The library counts more bytes for a field than
         // we do, and a level for each use of a name.
-        max_allocation_bytes(2 * OUTPUT_BYTES_MAX);
+        let room = OUTPUT_BYTES_MAX.load(Ordering::Relaxed);
+        max_allocation_bytes(2 * room);
         max_decode_recursion_depth(2 * DEPTH_MAX);
         let reader = GenericDatumReader::builder(layout).build().map_err(explain)?;
-        Ok(Self { types, reader, rehearsal: Rehearsal::new(types), room: OUTPUT_BYTES_MAX })
+        Ok(Self { types, reader, rehearsal: Rehearsal::new(types), room })
     }
 
     /// Reads a value from the front of `data`.

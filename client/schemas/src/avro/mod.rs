@@ -28,6 +28,7 @@ use serde_json::Value;
 
 use crate::model::{Form, Incompatibility, Invalid, Policy, Source, Steps};
 pub use container::{decode_container, is_container};
+pub use decoding::allow_large_values;
 use layout::Layout;
 use types::Types;
 

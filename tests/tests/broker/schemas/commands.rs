@@ -155,6 +155,49 @@ fn records_are_encoded_and_then_decoded_before_filters_apply() {
 }
 
 #[test]
+fn a_filter_looks_at_a_large_record_and_no_control_reaches_the_terminal() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    let numbers = json!({"name": "numbers", "type": {"type": "array", "items": "int"}});
+    let fields = json!([{"name": "city", "type": "string"}, numbers]);
+    desk.write("a.avsc", &json!({"type": "record", "name": "A", "fields": fields}).to_string());
+    desk.run("schema register orders-value a.avsc");
+    let mut payload = vec![0, 0, 0, 0, 1, 12];
+    payload.extend("Rome\u{9b}".as_bytes());
+    // An array of 2^19 zeros, and its end.
+    payload.extend([0x80, 0x80, 0x40]);
+    payload.resize(payload.len() + (1 << 19) + 1, 0);
+    let hex = String::from_iter(payload.iter().map(|byte| format!("{byte:02x}")));
+    desk.write("input", &format!("{hex}\n"));
+    desk.run("topic produce orders -f %v{hex}\\n --file input");
+
+    let found = desk.run("topic consume orders -e --where city~Rome");
+    assert!(found.starts_with(r#"{"city":"Rome\u009b","#), "{found:.100}");
+}
+
+#[test]
+fn a_plain_long_is_not_decoded_with_the_schema_of_another_topic() {
+    let desk = Desk::new();
+    desk.write("long.avsc", r#""long""#);
+    desk.run("schema register others-value long.avsc");
+    desk.run("topic create counts -p 1");
+    desk.write("input", "0000000001818101\n");
+    desk.run("topic produce counts -f %v{hex}\\n --file input");
+    assert!(desk.run("topic consume counts -e").starts_with("\0\0\0\0\u{1}"));
+}
+
+#[test]
+fn a_filter_fails_if_the_registry_lacks_the_schema_of_a_record() {
+    let desk = Desk::new();
+    desk.run("topic create orders -p 1");
+    desk.write("input", "000000000702084f736c6f\n");
+    desk.run("topic produce orders -f %v{hex}\\n --file input");
+    let error = desk.exits(1, "topic consume orders -e --where city=Oslo").err;
+    assert!(error.contains("the registry has no schema 7"), "{error}");
+    assert!(desk.run("topic consume orders -e --raw --grep Oslo").contains("Oslo"));
+}
+
+#[test]
 fn a_reader_warns_if_an_id_has_different_schemas_in_several_contexts() {
     let desk = Desk::new();
     desk.run("topic create orders -p 1");

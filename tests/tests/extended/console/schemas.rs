@@ -68,8 +68,6 @@ async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_down
         br#"{"level":"error","message":"n=2;"}"#.to_vec(),
         protobuf_value(proto, "error", "n=3;"),
         avro_value(avro, &["info", "n=4;"]),
-        frame(avro, &[0xff]),
-        frame(9999, b"unknown"),
     ];
     let record = |value| Record::new(topic.clone(), value).key(avro_value(avro, &["a", "key"]));
     client.write(values.map(record)).await.expect("records");
@@ -79,8 +77,6 @@ async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_down
     visitor.sees("/topics/t/records/0/0", r#"Key {"level":"a","message":"key"}"#);
     visitor.sees("/topics/t/records/0/1", &format!("JSON Schema, schema id {json}"));
     visitor.sees("/topics/t/records/0/3", &format!("Protobuf, schema id {proto}"));
-    visitor.sees("/topics/t/records/0/5", "not decoded: ");
-    visitor.sees("/topics/t/records/0/6", "Value binary 0x000000270f");
     visitor.sees("/topics/t/records/0/0?format=hex", "Value hex 0000 00 00 00 00");
 
     visitor.sees("/topics/t/records", "Key level message");
@@ -88,10 +84,15 @@ async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_down
     assert_eq!(numbers(&page), [3, 2, 1, 0]);
     assert_eq!(page.matches("<tr data-level=\"error\"").count(), 4);
     assert_eq!(streamed(&visitor, "where=level%3Derror&order=oldest").1, [0, 1, 2, 3]);
-    assert_eq!(streamed(&visitor, "key=message").0["matches"], 7);
 
     let file = visitor.complete("/topics/t/download?where=level%3Dinfo");
     assert!(file.lines().count() == 1 && !file.contains("level"), "{file}");
+
+    client.write([frame(avro, &[0xff]), frame(9999, b"unknown")].map(record)).await.expect("more");
+    visitor.sees("/topics/t/records/0/5", "not decoded: ");
+    visitor.sees("/topics/t/records/0/6", "Value binary 0x000000270f");
+    visitor.sees("/topics/t/records?where=level%3Derror", "searched without decoding");
+    assert_eq!(streamed(&visitor, "key=message").0["matches"], 7);
 }
 
 #[tokio::test]

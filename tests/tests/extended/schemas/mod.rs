@@ -1,6 +1,7 @@
 //! The schema registry, through its HTTP port.
 
 mod access;
+mod copies;
 mod hostile;
 mod https;
 mod ids;

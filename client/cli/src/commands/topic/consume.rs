@@ -59,7 +59,7 @@ pub struct Consume {
     /// Format of each record, with the tokens of kcat and rpk: %v %k %t %p %o %d %h and more
     #[arg(short, long, value_name = "FORMAT", default_value = "%v\\n")]
     format: String,
-    /// Print each record as a line of JSON
+    /// Print each record as a line of JSON, from which `produce -J` restores every byte
     #[arg(short = 'J', long, conflicts_with = "format")]
     json: bool,
     /// Print each record as JSON over several lines, with JSON values expanded
@@ -110,17 +110,22 @@ impl Consume {
             consumer.assign(wanted.iter().cloned());
             self.seek(&mut consumer, &wanted, &extents);
         }
-        let decoding = if self.raw { Decoding::none() } else { Decoding::of(admin.cluster()) };
-        let read = self.read(&mut consumer, decoding, &format, remaining, out).await;
+        let mut decoding = if self.raw {
+            Decoding::default()
+        } else {
+            Decoding::of(admin.cluster(), &self.filter)
+        };
+        let read = self.read(&mut consumer, &mut decoding, &format, remaining, out).await;
         let closed = consumer.close().await;
         read?;
-        Ok(closed?)
+        closed?;
+        decoding.check_complete()
     }
 
     async fn read(
         &self,
         consumer: &mut Consumer,
-        mut decoding: Decoding,
+        decoding: &mut Decoding,
         format: &Format,
         mut remaining: Remaining,
         out: &mut (dyn Write + Send),
@@ -144,7 +149,7 @@ impl Consume {
                     return Ok(());
                 }
             }
-            match self.print_all(&records, &mut decoding, &matches, format, &mut remaining, out) {
+            match self.print_all(&records, decoding, &matches, format, &mut remaining, out) {
                 Ok(skipped) => put_back(consumer, skipped),
                 Err(error) => {
                     // There is no way to know how much of the output was written.
@@ -181,11 +186,12 @@ impl Consume {
                 continue;
             }
             let decoded = decoding.decode(record);
-            let record = decoded.as_ref().unwrap_or(record);
-            if matches(record) {
+            if matches(decoded.as_ref().unwrap_or(record)) {
                 let printed = self.num.unwrap_or(u64::MAX) - remaining.count;
-                self.print(record, printed, format, out)?;
+                self.print(record, decoded.as_ref(), printed, format, out)?;
                 remaining.count -= 1;
+            } else {
+                decoding.record_mismatch(record, decoded.as_ref());
             }
         }
         out.flush()?;
@@ -195,14 +201,19 @@ impl Consume {
     fn print(
         &self,
         record: &Record,
+        decoded: Option<&Record>,
         number: u64,
         format: &Format,
         out: &mut (dyn Write + Send),
     ) -> io::Result<()> {
-        match (self.json, self.pretty) {
-            (_, true) => record_json::print_pretty(record, out),
-            (true, false) => record_json::print(record, out),
-            (false, false) => format.print(record, number, out),
+        if self.pretty {
+            record_json::print_pretty(decoded.unwrap_or(record), out)
+        } else if self.json {
+            record_json::print(record, decoded, out)
+        } else if format.is_binary() {
+            format.print(record, number, out)
+        } else {
+            format.print(decoded.unwrap_or(record), number, out)
         }
     }
 

@@ -2,27 +2,55 @@
 
 use client::cluster::Cluster;
 use client::consumer::Record;
-use schemas::{Decoder, Registry};
+use schemas::{Decoder, Part, Registry};
 
+use crate::failure::Failure;
+use crate::filter::FilterArgs;
+use crate::output::counted;
 use crate::terminal::note;
 
 /// Turns keys and values with a known schema into JSON. It sends no request until a record names a schema.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Decoding {
+    /// `None` if nothing is decoded.
     decoder: Option<Decoder>,
     has_warned: bool,
+    /// The parts of a record that the filters look at.
+    inspected_parts: Vec<Part>,
+    /// The number of records that the filters have left out without being able to look at them.
+    unsearched: usize,
+    /// The reason for the first of those.
+    why_unsearched: Option<String>,
 }
 
 impl Decoding {
     /// Decodes with the registry of a cluster.
-    pub(super) fn of(cluster: &Cluster) -> Self {
+    pub(super) fn of(cluster: &Cluster, filter: &FilterArgs) -> Self {
+        schemas::allow_large_values();
         let decoder = Decoder::new(Registry::of_cluster(cluster.clone()));
-        Self { decoder: Some(decoder), has_warned: false }
+        Self {
+            decoder: Some(decoder),
+            inspected_parts: filter.inspected_parts(),
+            ..Self::default()
+        }
     }
 
-    /// Decodes nothing.
-    pub(super) fn none() -> Self {
-        Self { decoder: None, has_warned: false }
+    /// Records that the filters have left out a record. `decoded` is the result of [`Self::decode`].
+    pub(super) fn record_mismatch(&mut self, record: &Record, decoded: Option<&Record>) {
+        let Some(decoder) = &self.decoder else { return };
+        if let Some(why) = why_undecoded(decoder, &self.inspected_parts, record, decoded) {
+            self.unsearched += 1;
+            self.why_unsearched.get_or_insert(why);
+        }
+    }
+
+    /// Fails if a record that the filters have left out might have matched.
+    pub(super) fn check_complete(&self) -> Result<(), Failure> {
+        let Some(why) = &self.why_unsearched else { return Ok(()) };
+        let records = counted(self.unsearched, "record");
+        Err(Failure::failed(format!("the filters could not look at {records}"))
+            .because(why)
+            .advise("`sapwood topic consume --raw` searches the bytes instead"))
     }
 
     /// Fetches the schemas that these records name.
@@ -49,8 +77,11 @@ impl Decoding {
     pub(super) fn decode(&mut self, record: &Record) -> Option<Record> {
         let decoder = self.decoder.as_ref()?;
         let decoded = decoder.as_json(record);
+        // `prepare` has warned of a registry that is away.
         if !self.has_warned
-            && let Some(why) = fault(decoder, record, decoded.as_ref())
+            && decoder.failure().is_none()
+            && let Some(why) =
+                why_undecoded(decoder, &[Part::Key, Part::Value], record, decoded.as_ref())
         {
             self.has_warned = true;
             note(format!(
@@ -62,10 +93,21 @@ impl Decoding {
     }
 }
 
-/// Returns the reason why a key or value that names a schema was not decoded.
-fn fault(decoder: &Decoder, record: &Record, decoded: Option<&Record>) -> Option<String> {
-    let is_key_raw = decoded.is_none_or(|decoded| decoded.key == record.key);
-    let is_value_raw = decoded.is_none_or(|decoded| decoded.value == record.value);
-    let of_key = is_key_raw.then(|| decoder.key(record)?.err()).flatten();
-    of_key.or_else(|| is_value_raw.then(|| decoder.value(record)?.err()).flatten())
+/// Returns the reason why one of these parts names a schema, but was not decoded.
+fn why_undecoded(
+    decoder: &Decoder,
+    parts: &[Part],
+    record: &Record,
+    decoded: Option<&Record>,
+) -> Option<String> {
+    for &part in parts {
+        let is_raw = decoded.is_none_or(|decoded| match part {
+            Part::Key => decoded.key == record.key,
+            Part::Value => decoded.value == record.value,
+        });
+        if is_raw && let Some(why) = decoder.why_undecoded(part, record) {
+            return Some(why);
+        }
+    }
+    None
 }

@@ -16,6 +16,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, Compression};
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
 use tokio::time::Instant;
 
+use super::decoding::Decoding;
 use super::remaining::{Ends, Remaining};
 use super::selection::chosen;
 use super::stall::Stall;
@@ -69,8 +70,13 @@ impl Dump {
         let view = require(admin.cluster(), std::slice::from_ref(&name)).await?;
         let topic = &view.topics[&name];
         let partitions = &chosen(&view, std::slice::from_ref(&name), &self.partitions)?;
+        // The filters see records as `topic consume` does, but the dump gets their bytes.
+        let mut decoding = Decoding::default();
+        if !self.filter.inspected_parts().is_empty() {
+            decoding = Decoding::of(admin.cluster(), &self.filter);
+        }
         let count = match &self.file {
-            None => self.copy(&admin, topic, partitions, out).await?,
+            None => self.copy(&admin, topic, partitions, &mut decoding, out).await?,
             Some(path) => {
                 let failed = |error| self.unwritable(&error);
                 // Other users of this machine may have no permission to read the topic.
@@ -80,14 +86,16 @@ impl Dump {
                     .mode(0o600)
                     .open(path)
                     .map_err(failed)?;
-                let count =
-                    self.copy(&admin, topic, partitions, &mut BufWriter::new(&file)).await?;
+                let mut writer = BufWriter::new(&file);
+                let copied = self.copy(&admin, topic, partitions, &mut decoding, &mut writer).await;
+                // An unfinished dump cannot be loaded, and would block the next attempt.
+                let count = copied.inspect_err(|_| drop(std::fs::remove_file(path)))?;
                 // The topic may be deleted next.
                 file.sync_all().map(|()| count).map_err(failed)?
             }
         };
         note(format!("dumped {} of \"{name}\"", counted(count, "record")));
-        Ok(())
+        decoding.check_complete()
     }
 
     /// Writes the matching records up to the current last stable offsets, and returns their number.
@@ -96,6 +104,7 @@ impl Dump {
         admin: &Admin,
         topic: &Topic,
         partitions: &[TopicPartition],
+        decoding: &mut Decoding,
         out: &mut (dyn Write + Send),
     ) -> Result<usize, Failure> {
         let (starts, ends) = self.range(admin, partitions).await?;
@@ -126,7 +135,16 @@ impl Dump {
         let mut stall = Stall::after(self.brokers.timeout());
         while left(&consumer) > 0 {
             let mut records = consumer.poll(POLL).await?;
-            records.retain(|record| !remaining.is_beyond_end(record) && matches(record));
+            records.retain(|record| !remaining.is_beyond_end(record));
+            decoding.prepare(&records).await;
+            records.retain(|record| {
+                let decoded = decoding.decode(record);
+                let is_match = matches(decoded.as_ref().unwrap_or(record));
+                if !is_match {
+                    decoding.record_mismatch(record, decoded.as_ref());
+                }
+                is_match
+            });
             for some in records.chunk_by(|one, other| one.partition == other.partition) {
                 self.write(some, &mut writer)?;
             }
@@ -137,8 +155,8 @@ impl Dump {
                 status.show(format!("dumped {} of {total} offsets", total - left(&consumer)));
             }
         }
-        Ok(usize::try_from(writer.finish().map_err(|error| self.unwritable(&error))?)
-            .unwrap_or(usize::MAX))
+        let count = writer.finish().map_err(|error| self.unwritable(&error))?;
+        Ok(usize::try_from(count).unwrap_or(usize::MAX))
     }
 
     /// Returns the offsets at which the dump begins and ends. Warns if an open transaction makes it end early.
