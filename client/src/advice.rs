@@ -45,7 +45,7 @@ pub(crate) fn meaning(code: ErrorCode) -> &'static str {
         E::NotController => "the controller has moved",
         E::NonEmptyGroup => "the group has members",
         E::GroupIdNotFound => "the group does not exist",
-        E::KafkaStorageError => "the broker's disk failed",
+        E::KafkaStorageError => "the broker cannot store or read the records",
         E::FencedInstanceId => "another member uses the same group.instance.id",
         E::ProducerFenced | E::InvalidProducerEpoch => {
             "a newer producer with the same transactional.id has taken over, or the transaction exceeded transaction.timeout.ms"
@@ -100,7 +100,7 @@ pub(crate) fn advice(code: ErrorCode) -> Option<&'static str> {
             "remove security.protocol, or use the port of a listener that uses SASL"
         }
         E::KafkaStorageError => {
-            "`sapwood doctor` shows failed and full disks, and `sapwood quota list --usage` the storage quotas"
+            "`sapwood doctor` shows failed and full disks and exhausted memory, and `sapwood quota list --usage` the storage quotas"
         }
         _ => return None,
     })

@@ -254,7 +254,7 @@ impl Error {
                 ));
             }
             Self::Disconnected { .. } => {
-                "check the broker's log; it may have stopped, or its listener may require TLS"
+                "check the broker's log; it may have stopped or reached a limit of connections, or its listener may require TLS"
             }
             Self::TimedOut { .. } => {
                 "is the broker overloaded, is a quota too low, or does a firewall drop packets? \

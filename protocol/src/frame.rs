@@ -59,12 +59,20 @@ pub enum FrameError {
 pub struct FrameDecoder {
     limits: FrameLimits,
     buffer: BytesMut,
+    /// The space for the first read of a frame, in bytes.
+    first_room: usize,
 }
 
 impl FrameDecoder {
     /// Creates a decoder without allocating memory.
     pub fn new(limits: FrameLimits) -> Self {
-        Self { limits, buffer: BytesMut::new() }
+        Self::with_first_room(limits, FIRST_ROOM)
+    }
+
+    /// Like [`Self::new`], with this many bytes of space for the first read of a frame.
+    pub fn with_first_room(limits: FrameLimits, first_room: usize) -> Self {
+        assert!(first_room > 0, "a read needs space");
+        Self { limits, buffer: BytesMut::new(), first_room }
     }
 
     /// Changes the limits from the next frame on, for example after the peer has authenticated.
@@ -77,9 +85,9 @@ impl FrameDecoder {
         let have = self.buffer.len();
         let wanted = match self.announced() {
             Some(len) => (SIZE_LEN + len).saturating_sub(have),
-            None => FIRST_ROOM,
+            None => self.first_room,
         };
-        let room = wanted.clamp(1, FIRST_ROOM.max(have * (GROWTH - 1)));
+        let room = wanted.clamp(1, self.first_room.max(have * (GROWTH - 1)));
         // Reclaim the memory of earlier frames early, while there is little to move.
         if !self.buffer.try_reclaim(wanted.max(room)) {
             self.reserve(room, have + wanted);

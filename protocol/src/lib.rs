@@ -13,6 +13,7 @@ pub mod control;
 pub mod coordinator;
 pub mod cordon;
 pub mod crc32c;
+pub mod denial;
 pub mod disk_saturation;
 pub mod enums;
 pub mod error;
@@ -45,3 +46,6 @@ pub use kafka_protocol::protocol::StrBytes;
 
 pub use enums::{Acks, ConfigOperation, ConfigResourceKind, ConfigSource, Isolation};
 pub use error::ErrorCode;
+
+/// In the documentation of a key in DescribeConfigs, precedes the reason why Sapwood ignores it.
+pub const NO_EFFECT: &str = " In Sapwood, it has no effect: ";

@@ -16,6 +16,8 @@ pub(crate) const LOG_GROWTH: i32 = 10_010;
 pub(crate) const DISK_SATURATION: i32 = 10_011;
 /// In the request and the response of ApiVersions.
 pub(crate) const IMPERSONATION: i32 = 10_020;
+/// In the header of a response.
+pub(crate) const MISSING_PERMISSION: i32 = 10_030;
 /// In an OffsetFetch request, where it is empty, and in each partition of the response.
 pub(crate) const COMMIT_TIME: i32 = 10_040;
 /// In a directory of a DescribeLogDirs response before version 5.

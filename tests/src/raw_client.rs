@@ -81,7 +81,17 @@ impl RawClient {
         version: i16,
         request: &R,
     ) -> Vec<R::Response> {
-        self.0.write_all(&frame(version, request).repeat(count)).expect("the request is sent");
+        self.call_all::<R>(count, version, &frame(version, request).repeat(count))
+    }
+
+    /// Sends `count` encoded requests at once, and then reads the responses.
+    pub fn call_all<R: RequestBody>(
+        &mut self,
+        count: usize,
+        version: i16,
+        frames: &[u8],
+    ) -> Vec<R::Response> {
+        self.0.write_all(frames).expect("the requests are sent");
         (0..count).map(|_| Self::decode::<R>(version, self.read().expect("a response"))).collect()
     }
 

@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::error::ErrorCode;
+use protocol::ids::TopicName;
+use protocol::system_topics::SystemTopic;
 use protocol::{ConfigOperation, ConfigSource};
 
 use super::broker::BrokerConfig;
@@ -23,7 +25,7 @@ use super::synonyms;
 use super::target::Target;
 use super::tiering;
 use super::topic::TopicConfig;
-use super::value::{Kind, members};
+use super::value::{CompressionType, Kind, members};
 
 /// The reason why a configuration change is rejected. The text is sent to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -136,10 +138,47 @@ pub fn check_together(
             "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
         )));
     }
+    check_system_topic(topic, overrides, all)?;
     // A topic that inherits compaction must not lose it merely by becoming tiered.
     let cleanup_policy = TopicConfig::resolve(all, overrides).cleanup_policy;
     let config = TopicConfig { cleanup_policy, ..TopicConfig::of(all, overrides) };
     tiering::check_topic(topic, &config, &all.remote).map_err(AlterError::Contradiction)
+}
+
+/// Refuses the overrides that the brokers would ignore on one of their own topics.
+fn check_system_topic(
+    topic: &str,
+    overrides: &impl Overrides,
+    all: &BrokerConfig,
+) -> Result<(), AlterError> {
+    let system_topic = SystemTopic::named(topic);
+    if system_topic.is_none() && topic != all.audit.audit_log_topic {
+        return Ok(());
+    }
+    let config = TopicConfig::resolve(all, overrides);
+    let never_early = "the brokers never delete the records of their own topics early";
+    let always_synced = system_topic.is_some_and(|topic| !topic.allows_write_caching());
+    let has_coordinators = TopicName::new(topic).is_ok_and(|name| name.is_internal());
+    let is_compressed = !matches!(
+        config.compression_type,
+        CompressionType::Producer | CompressionType::Uncompressed
+    );
+    let conflicts = [
+        ("retention.topic.bytes", config.retention_topic_bytes >= 0, never_early),
+        ("retention.min.ms", config.retention_min_ms >= 0, never_early),
+        ("compression.type", is_compressed && has_coordinators, "coordinators do not compress"),
+        (
+            "write.caching",
+            config.write_caching && always_synced,
+            "the brokers always sync this topic, because a power failure must not undo its records",
+        ),
+    ];
+    for (key, is_ignored, why) in conflicts {
+        if is_ignored && let Some(value) = overrides.value(key) {
+            return Err(AlterError::Refused { key: key.into(), value: value.into(), why });
+        }
+    }
+    Ok(())
 }
 
 /// Checks the overrides of a group against each other, and against the broker's values and limits.
@@ -164,6 +203,15 @@ pub fn apply(
     value: Option<&str>,
 ) -> Result<Option<String>, AlterError> {
     if is_removed_key(target, key) {
+        // Tools repeat the old default, which means no limit. Any other limit would be ignored.
+        let limit = value.and_then(|text| text.trim().parse::<i64>().ok());
+        if key == "message.timestamp.difference.max.ms"
+            && operation == ConfigOperation::Set
+            && let Some(limit) = limit.filter(|limit| *limit != i64::MAX)
+        {
+            let why = "Kafka has removed it; set message.timestamp.before.max.ms and message.timestamp.after.max.ms";
+            return Err(AlterError::Refused { key: key.into(), value: limit.to_string(), why });
+        }
         return Ok(None);
     }
     let row = row(target, key)?;

@@ -22,9 +22,6 @@ use super::rows::{
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// The smallest budget for clients. One tenant gets half of it, which is one batch of the default size.
-const CLIENT_MEMORY_BYTES_MIN: usize = 2 << 20;
-
 /// All keys that the broker supports, typed and validated, grouped as in `docs/reference/configuration.md`. Rebuilt when a dynamic value changes.
 ///
 /// Durations and sizes have types of their own. Values that topics inherit remain plain numbers, because logs compute
@@ -220,23 +217,11 @@ impl BrokerConfig {
         }
     }
 
-    fn check_client_memory(&self, reader: &mut Reader<'_>) {
-        let bytes = self.network.client_memory_max_bytes;
-        if bytes < CLIENT_MEMORY_BYTES_MIN {
-            reader.report(Problem::error(
-                format!("client.memory.max.bytes={bytes}"),
-                "clients would have no room for their groups, sessions and producers",
-                format!("Set it to at least {CLIENT_MEMORY_BYTES_MIN}, or remove it"),
-            ));
-        }
-    }
-
     /// Checks rules that involve keys from different sections of the configuration.
     fn check_together(&self, reader: &mut Reader<'_>) {
         self.check_authorizer(reader);
         self.check_loopback(reader);
         self.check_cordon(reader);
-        self.check_client_memory(reader);
         if let Some(Err(why)) =
             self.node.initial_scram_users.as_ref().map(|line| Jaas::parse(line.reveal()))
         {

@@ -42,6 +42,8 @@ pub struct Described {
     pub is_sensitive: bool,
     /// The description.
     pub documentation: &'static str,
+    /// The reason why the key has no effect, if it has none.
+    pub no_effect: Option<&'static str>,
 }
 
 /// One of the values from which the effective one is chosen.
@@ -228,6 +230,7 @@ fn described(
         is_read_only: row.update == Update::ReadOnly,
         is_sensitive: row.is_sensitive(),
         documentation: row.doc.trim(),
+        no_effect: if let crate::Class::NoEffect(why) = row.class { Some(why) } else { None },
     }
 }
 

@@ -228,7 +228,7 @@ fn removed_keys_are_accepted_with_a_warning() {
 fn a_budget_for_clients_that_is_too_small_to_work_is_refused() {
     for bytes in [0, 2_097_151] {
         let refused = refusal(&format!("client.memory.max.bytes={bytes}")).to_string();
-        assert!(refused.contains("Set it to at least 2097152"), "{refused}");
+        assert!(refused.contains("from 2097152"), "{refused}");
     }
     for bytes in [-1, 2_097_152] {
         settings(&file(&format!("client.memory.max.bytes={bytes}")));

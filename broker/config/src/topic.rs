@@ -82,7 +82,8 @@ inherited_keys! {
     unclean_leader_election_enable: bool = "unclean.leader.election.enable", Check::Any, from("unclean.leader.election.enable", |broker| broker.replication.unclean_leader_election_enable);
     /// If false, records with `acks=all` are acknowledged when they are on disk. If true, they are acknowledged when all in-sync replicas
     /// have them, as in Kafka: a power failure that hits all of these replicas at once can lose up to a minute of acknowledged records, or
-    /// half a second if `flush.ms` or `flush.messages` is set. Sapwood-specific.
+    /// half a second if `flush.ms` or `flush.messages` is set. On `__consumer_offsets`, it lets offset commits skip the sync. That topic
+    /// does not inherit the broker's value, and the topics of transactions, share groups and schemas refuse it. Sapwood-specific.
     write_caching: bool = "write.caching", Check::Any, from("log.write.caching", |broker| broker.log.write_caching);
     /// The number of records after which Kafka flushes a partition. Sapwood ignores the number and flushes every half second. If
     /// `write.caching` is true, these flushes happen only if this key or `flush.ms` is set.

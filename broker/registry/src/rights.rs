@@ -6,8 +6,14 @@ use server::access::permissions::Permissions;
 
 use crate::api::Rights;
 
-/// An operation on a topic, or else on the cluster.
-type Need = (Operation, Option<String>);
+/// A decision for the audit log.
+#[derive(Debug, PartialEq, Eq)]
+enum Need {
+    /// An operation on a topic, or else on the cluster.
+    Operation(Operation, Option<String>),
+    /// A new version of an imported file, which needs no ACL for its name.
+    Import(String),
+}
 
 /// The permissions that one request uses.
 #[derive(Debug)]
@@ -37,9 +43,16 @@ impl AuditedRights {
     /// Records the decisions for an answer that is about to have an effect.
     pub(crate) fn audit(&self) {
         let Needs { all, audited } = &mut *self.needs.lock();
-        for (operation, topic) in &all[*audited..] {
-            let (resource, name) = resource(topic.as_deref());
-            let _ = self.permissions.require(*operation, resource, name);
+        for need in &all[*audited..] {
+            let _ = match need {
+                Need::Operation(operation, topic) => {
+                    let (resource, name) = resource(topic.as_deref());
+                    self.permissions.require(*operation, resource, name)
+                }
+                Need::Import(subject) => {
+                    self.permissions.record(Operation::Write, ResourceType::Topic, subject, true)
+                }
+            };
         }
         *audited = all.len();
     }
@@ -48,12 +61,25 @@ impl AuditedRights {
 impl Rights for AuditedRights {
     fn require(&self, operation: Operation, topic: Option<&str>) -> bool {
         if !self.permissions.are_unchecked() {
-            let (mut needs, need) = (self.needs.lock(), (operation, topic.map(str::to_owned)));
+            let need = Need::Operation(operation, topic.map(str::to_owned));
+            let mut needs = self.needs.lock();
             if !needs.all.contains(&need) {
                 needs.all.push(need);
             }
         }
         self.may(operation, topic)
+    }
+
+    fn is_denied(&self, operation: Operation, topic: &str) -> bool {
+        self.permissions.is_denied(operation, topic)
+    }
+
+    fn may_share_name(&self, name: &str) -> bool {
+        self.permissions.may_write_any_topic() && !self.permissions.has_own_acl(name)
+    }
+
+    fn record_import(&self, subject: &str) {
+        self.needs.lock().all.push(Need::Import(subject.to_owned()));
     }
 
     fn may(&self, operation: Operation, topic: Option<&str>) -> bool {

@@ -6,6 +6,7 @@ use arc_swap::ArcSwap;
 use config::{BrokerConfig, GroupSettings, Problem, Settings};
 use engine::metadata::{ConfigResource, ConfigValues, Image};
 use platform::Platform;
+use protocol::extension::{Limit, LimitUsage};
 use protocol::ids::{NodeId, TimestampMs};
 use raft::RaftHost;
 use tokio::task::JoinError;
@@ -22,6 +23,7 @@ use crate::link::sources::LinkSources;
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Registry};
 use crate::logs::notices::Notices;
+use crate::net::permit::ConnectionCounts;
 use crate::peers::Peers;
 use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
@@ -30,6 +32,9 @@ use crate::replication::Replication;
 use crate::scheduling::{Accounts, FairScheduler, StoredState};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
+
+/// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
+const RESERVE_BYTES_MIN: usize = 64 << 20;
 
 /// A running broker, as shared by all its tasks.
 #[derive(Debug)]
@@ -47,6 +52,8 @@ pub struct Broker {
     pub(crate) stored_state: Arc<StoredState>,
     /// The memory for the requests of other nodes, which clients cannot use up.
     pub(crate) reserve: Arc<Accounts>,
+    /// The connections of clients, once their listeners are open.
+    pub(crate) connections: OnceLock<Arc<ConnectionCounts>>,
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) partitions: Arc<Partitions>,
@@ -111,8 +118,58 @@ impl Broker {
         own: &ConfigValues,
     ) -> Vec<Problem> {
         let (settings, problems) = self.settings().with_dynamic(all, own);
+        let budget = settings.broker().network.client_memory(self.platform.memory_bytes);
         self.settings.store(Arc::new(settings));
+        if budget != self.accounts.budget() {
+            self.set_budgets(budget);
+        }
+        self.accounts.refusals().clear();
         problems
+    }
+
+    /// Applies a value of `client.memory.max.bytes`.
+    pub(crate) fn set_budgets(&self, budget: usize) {
+        // Stored state comes on top of the budget.
+        if budget > self.platform.memory_bytes / 3 {
+            tracing::warn!(
+                budget,
+                memory = self.platform.memory_bytes,
+                "client.memory.max.bytes exceeds a third of the memory, so clients can make the broker run out of it; lower it, or remove it"
+            );
+        }
+        self.accounts.set_budget(budget);
+        self.reserve.set_budget(RESERVE_BYTES_MIN.max(budget / 2));
+    }
+
+    /// Returns the limits that have recently refused a client, and those that soon will.
+    pub(crate) fn limit_usage(&self) -> Vec<LimitUsage> {
+        let refused = self.accounts.refusals().recent();
+        let mut near = self.stored_state.near_limit();
+        if let Some(connections) = self.connections.get() {
+            near.extend(connections.near_limit());
+        }
+        near.retain(|near| !refused.iter().any(|refused| refused.limit == near.limit));
+        let number = |amount: usize| i64::try_from(amount).unwrap_or(i64::MAX);
+        let mut all = Vec::new();
+        for (usages, is_refusing) in [(refused, true), (near, false)] {
+            for usage in usages {
+                let mut used_by_others = 0;
+                if usage.limit == Limit::StoredState {
+                    used_by_others = self.stored_state.total().saturating_sub(usage.used);
+                }
+                all.push(LimitUsage {
+                    broker: self.node_id.get(),
+                    limit: usage.limit.name().into(),
+                    tenant: usage.tenant.to_string(),
+                    used: number(usage.used),
+                    used_by_others: number(used_by_others),
+                    max: number(usage.max),
+                    setting: number(usage.setting),
+                    is_refusing,
+                });
+            }
+        }
+        all
     }
 }
 

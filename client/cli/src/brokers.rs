@@ -64,6 +64,7 @@ impl BrokerArgs {
         options.endpoint_type = endpoint_type;
         options.operation_timeout = timeout;
         options.connection.request_timeout = timeout;
+        options.connection.on_denial = Some(crate::denials::record);
         options.connection.connect_timeout = timeout.min(options.connection.connect_timeout);
         resolved.settings.apply_to_cluster(&mut options)?;
         if let Some(path) = &self.command_config {

@@ -175,7 +175,8 @@ impl From<Error> for Failure {
             Kind::Invalid => Exit::Usage,
             Kind::Failed => Exit::Failed,
         };
-        Self { what: error.what(), why: error.why(), advice: error.advice(), exit }
+        let advice = crate::denials::advice(&error).or_else(|| error.advice());
+        Self { what: error.what(), why: error.why(), advice, exit }
     }
 }
 

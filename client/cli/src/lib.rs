@@ -14,6 +14,7 @@ mod closed_pipe;
 pub mod commands;
 pub mod complete;
 mod confirm;
+mod denials;
 mod dump_file;
 mod escape;
 mod failure;

@@ -158,6 +158,32 @@ impl Admin {
         each.pop().map_or(Ok(Vec::new()), |(_, described)| described)
     }
 
+    /// Returns those of `keys` that the broker accepts for a resource but ignores, each with the
+    /// reason. Only Sapwood reports them.
+    #[boxed]
+    pub async fn configs_without_effect(
+        &self,
+        resource: &Resource,
+        keys: &[&str],
+    ) -> Result<Vec<(String, String)>, Error> {
+        let described = DescribeConfigsResource::default()
+            .with_resource_type(resource.kind().code())
+            .with_resource_name(text(&resource.name()))
+            .with_configuration_keys(Some(keys.iter().map(|key| text(key)).collect()));
+        let request = DescribeConfigsRequest::default()
+            .with_resources(vec![described])
+            .with_include_documentation(true);
+        let response = self.cluster.any().await?.call(&request).await?;
+        let mut ignored = Vec::new();
+        for config in response.results.iter().flat_map(|result| &result.configs) {
+            let documentation = config.documentation.as_deref().unwrap_or_default();
+            if let Some((_, why)) = documentation.split_once(protocol::NO_EFFECT) {
+                ignored.push((config.name.to_string(), why.to_owned()));
+            }
+        }
+        Ok(ignored)
+    }
+
     /// Changes entries of one resource atomically.
     #[boxed]
     pub async fn alter_configs(

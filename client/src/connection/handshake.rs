@@ -152,7 +152,7 @@ async fn fetch_api_versions(
 /// The ApiVersions request, which also identifies the client software (KIP-511).
 pub(crate) fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest::default()
-        .with_client_software_name(StrBytes::from_static_str("sapwood"))
+        .with_client_software_name(StrBytes::from_static_str(protocol::denial::SOFTWARE_NAME))
         .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")))
 }
 

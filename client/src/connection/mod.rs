@@ -31,6 +31,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use protocol::StrBytes;
+use protocol::denial::MissingPermission;
 use protocol::impersonation::Impersonation;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::AbortHandle;
@@ -65,6 +66,8 @@ pub struct ConnectionOptions {
     pub login: Option<Login>,
     /// The user to continue as after the login. Only Sapwood supports this, for super users.
     pub impersonation: Option<Impersonation>,
+    /// A function that gets the permission which a denied request lacked. Only Sapwood reports it.
+    pub on_denial: Option<fn(MissingPermission)>,
 }
 
 impl Default for ConnectionOptions {
@@ -77,6 +80,7 @@ impl Default for ConnectionOptions {
             frame_bytes_max: 256 << 20,
             login: None,
             impersonation: None,
+            on_denial: None,
         }
     }
 }
@@ -255,6 +259,11 @@ impl Connection {
         let shared = Arc::clone(&self.shared);
         Ok(async move {
             let frame = shared.wait(answered, broker_wait, R::KEY).await?;
+            if let Some(on_denial) = shared.options.on_denial
+                && let Some(missing) = MissingPermission::of_response(R::KEY, version, &frame)
+            {
+                on_denial(missing);
+            }
             wire::decode::<R>(version, frame).map_err(|cause| Error::Malformed {
                 address: shared.address.clone(),
                 cause: format!("invalid {:?} v{version} response: {cause}", R::KEY),

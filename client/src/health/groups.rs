@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use protocol::extension::{Backlog, Pace, Pipelines};
+use protocol::extension::{Backlog, CommitWait, Pace, Pipelines};
 
 use super::problem::{Problem, ProblemKind};
 use super::verdict::{Finding, Severity};
@@ -26,6 +26,25 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let mut seen = BTreeSet::new();
     found.retain(|&(_, it)| seen.insert(&it.group));
     found.into_iter().map(|((severity, kind), it)| problem(it, severity, kind)).collect()
+}
+
+/// Returns the problem of a group whose consumer waits for each commit before it goes on.
+pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
+    let CommitWait { commits_per_second, percent, .. } = wait;
+    let subject = words::name(&wait.group);
+    let cause = format!(
+        "Group {subject} is limited by its commits: a consumer waits for {commits_per_second} a second, {percent}% of its time."
+    );
+    let mut advice = "Commit less often, for example with CommitInterval in kafka-go, or \
+        enable.auto.commit in other clients."
+        .to_owned();
+    if wait.is_synced {
+        advice += " Or let commits skip the sync, as in Kafka, with `sapwood topic alter \
+            __consumer_offsets -c write.caching=true`. A power failure of all its replicas can then \
+            undo a minute of commits.";
+    }
+    let finding = Finding { severity: Severity::Warning, cause, advice };
+    Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding }
 }
 
 /// A group that has run only briefly was probably somebody's experiment, so its problems are one step less severe.

@@ -6,6 +6,7 @@
 
 mod groups;
 mod lag;
+mod limits;
 mod outage;
 mod pipelines;
 mod problem;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use protocol::extension::Pipelines;
 
 use super::problem::Problem;
-use super::{groups, refusals, rhythm, silence};
+use super::{groups, limits, refusals, rhythm, silence};
 use crate::wording::counted;
 
 /// The reports of the live brokers about pipelines.
@@ -22,7 +22,10 @@ impl PipelineFacts {
     pub fn problems(&self) -> Vec<Problem> {
         let mut refused = refusals::lasting(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
+        problems.extend(limits::problems(&self.reports));
         problems.extend(groups::problems(&self.reports));
+        let commit_waits = self.reports.iter().flat_map(|report| &report.commit_waits);
+        problems.extend(commit_waits.map(groups::slow_commits));
         // A client that waits for a topic or a group can still write to other topics.
         refused.retain(|it| !refusals::only_waits(it));
         // The missing broker may get all the writes.

@@ -22,6 +22,10 @@ pub struct Problem {
 /// The rules for pipelines, with causes before their effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProblemKind {
+    /// A broker refuses clients, because they have used up one of its limits.
+    LimitReached,
+    /// Clients have used most of one of a broker's limits.
+    LimitNear,
     /// A client keeps failing to log in, or to complete a TLS handshake.
     RefusedLogin,
     /// A client keeps asking for something that the ACLs do not allow.
@@ -46,11 +50,15 @@ pub enum ProblemKind {
     StoppedGroup,
     /// A group has waiting records in a topic, but its members read only other topics.
     UnreadTopic,
+    /// A consumer spends most of its time waiting for its offset commits.
+    SlowCommits,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 15] = [
+        Self::LimitReached,
+        Self::LimitNear,
         Self::RefusedLogin,
         Self::RefusedAccess,
         Self::RefusedTopic,
@@ -63,6 +71,7 @@ impl ProblemKind {
         Self::StuckGroup,
         Self::StoppedGroup,
         Self::UnreadTopic,
+        Self::SlowCommits,
     ];
 
     /// Returns the name in metrics, such as `refused_login`.
@@ -73,6 +82,9 @@ impl ProblemKind {
     /// Returns its name, and the statement about several of its subjects.
     const fn words(self) -> (&'static str, &'static str) {
         match self {
+            Self::LimitReached => ("limit_reached", "limits refuse clients"),
+            Self::LimitNear => ("limit_near", "limits are nearly reached"),
+            Self::SlowCommits => ("slow_commits", "groups are limited by their commits"),
             Self::RefusedLogin => ("refused_login", "clients cannot log in"),
             Self::RefusedAccess => ("refused_access", "clients lack a permission"),
             Self::RefusedTopic => ("refused_topic", "clients need a topic that does not exist"),

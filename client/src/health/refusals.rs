@@ -95,13 +95,28 @@ pub(super) fn only_waits(refusal: &Refusal) -> bool {
 }
 
 /// Returns the statement about a topic that does not exist, and its remedy.
-fn missing_topic(Refusal { error, .. }: &Refusal) -> (String, String) {
+fn missing_topic(Refusal { error, colliding_topic, .. }: &Refusal) -> (String, String) {
+    let topic = words::resource("topic", &error.topic);
+    if !colliding_topic.is_empty() {
+        let other = words::name(colliding_topic);
+        return (
+            format!("cannot use {topic}, whose name collides with that of topic {other}"),
+            format!(
+                "Two names must differ in more than '.' and '_'. Let the client use {other}, or another name."
+            ),
+        );
+    }
+    if !error.reason.is_empty() {
+        let why = words::phrase(error.reason.trim_end_matches('.'));
+        let remedy = "Remove that cause. The client's next request then creates the topic.";
+        return (format!("cannot use {topic}, which cannot be created: {why}"), remedy.into());
+    }
     let remedy = format!(
         "Correct the name in the client, or run `sapwood topic create {}`. \
         If the topic was deleted, `sapwood topic list --deleted` shows whether it can return.",
         words::argument(&error.topic, "TOPIC")
     );
-    (format!("cannot use {}, which does not exist", words::resource("topic", &error.topic)), remedy)
+    (format!("cannot use {topic}, which does not exist"), remedy)
 }
 
 /// Returns the statement about a name that no topic can have, and its remedy.
@@ -206,10 +221,15 @@ fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String)
         ErrorCode::InvalidRecord if error.reason == MISSING_KEY => format!(
             "Give each record a key, or use a topic without compaction. `sapwood topic config list {topic_word}` shows the cleanup.policy."
         ),
+        ErrorCode::KafkaStorageError if error.reason.contains("client.memory.max.bytes") => {
+            "Reuse producers, or raise client.memory.max.bytes.".to_owned()
+        }
+        ErrorCode::KafkaStorageError if error.reason.contains("storage_bytes") => format!(
+            "`sapwood quota list --usage` shows the quota. Raise it, or delete records with \
+            `sapwood topic trim {topic_word}`."
+        ),
         ErrorCode::KafkaStorageError => {
-            "`sapwood cluster health` finds full and failed disks, and \
-            `sapwood quota list --usage` shows the storage quotas."
-                .to_owned()
+            "`sapwood cluster health` finds full and failed disks.".to_owned()
         }
         ErrorCode::NotEnoughReplicas => {
             "`sapwood cluster health` finds the replicas that are missing.".to_owned()

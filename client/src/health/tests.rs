@@ -332,7 +332,7 @@ fn only_refusals_with_the_same_error_are_merged() {
     let findings = read(codes.into_iter().enumerate().map(of).collect());
     assert_eq!(findings.len(), 2, "{findings:#?}");
     assert!(findings[0].starts_with("2 clients") && findings[0].contains("INVALID_TIMESTAMP"));
-    assert!(findings[1].contains("`sapwood quota list --usage`"), "{findings:#?}");
+    assert!(findings[1].contains("full and failed disks"), "{findings:#?}");
 }
 
 #[test]

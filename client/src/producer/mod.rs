@@ -204,11 +204,16 @@ impl Producer {
     /// Returns the number of permits for a record of this size, or an error if it exceeds the limits.
     fn permits(&self, bytes: usize) -> Result<u32, Error> {
         let options = &self.shared.options;
-        if bytes > options.request_bytes.max(options.batch_bytes) || bytes > options.buffer_bytes {
-            return Err(Error::Invalid(format!(
-                "a record of {bytes} bytes exceeds the maximum request size of {} bytes",
-                options.request_bytes
-            )));
+        let request_bytes =
+            options.request_bytes.max(options.batch_bytes).max(options.record_bytes);
+        for (setting, limit) in
+            [("max.request.size", request_bytes), ("buffer.memory", options.buffer_bytes)]
+        {
+            if bytes > limit {
+                return Err(Error::Invalid(format!(
+                    "a record of {bytes} bytes exceeds the producer's {setting} of {limit} bytes"
+                )));
+            }
         }
         Ok(u32::try_from(bytes).expect("records are smaller than requests"))
     }

@@ -27,6 +27,8 @@ pub struct ProducerOptions {
     pub in_flight_max: usize,
     /// The maximum size of a request (`max.request.size`). A single larger batch is sent alone.
     pub request_bytes: usize,
+    /// The size up to which a single record may exceed `request_bytes`. `max.request.size` resets it.
+    pub record_bytes: usize,
     /// The time limit from `send` to the broker's response (`delivery.timeout.ms`).
     pub delivery_timeout: Duration,
     /// The time that the broker may wait for replicas.
@@ -49,6 +51,7 @@ impl Default for ProducerOptions {
             linger: Duration::from_millis(5),
             in_flight_max: 5,
             request_bytes: 1 << 20,
+            record_bytes: 0,
             delivery_timeout: Duration::from_secs(120),
             ack_timeout: Duration::from_secs(30),
             buffer_bytes: 32 << 20,

@@ -137,7 +137,11 @@ const SETTINGS: &[Setting] = &[
     row(
         "max.request.size",
         &["message.max.bytes"],
-        &[Producer(|options, text| parse::count(text).map(|bytes| options.request_bytes = bytes))],
+        &[Producer(|options, text| {
+            options.request_bytes = parse::count(text)?;
+            options.record_bytes = 0;
+            Ok(())
+        })],
     ),
     row(
         "delivery.timeout.ms",

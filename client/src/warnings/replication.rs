@@ -72,7 +72,7 @@ pub(super) fn of_topics(topics: &[Topic]) -> impl Iterator<Item = Warning> {
                 "add replicas with `sapwood topic alter TOPIC --replicas N`, and set default.replication.factor"
             }
             Risk::EveryReplicaRequired => "lower min.insync.replicas, or add replicas",
-            Risk::OneReplicaRequired => "set min.insync.replicas=2 on these topics or on all brokers",
+            Risk::OneReplicaRequired => "run `sapwood topic alter TOPIC -c min.insync.replicas=2`, and set that key on all brokers for new topics",
         };
         let detail = format!("{}: {names}", risk.detail());
         (!names.is_empty()).then(|| Warning::new("replication", detail, advice))

@@ -65,7 +65,8 @@ restore:
   # Restore the backup even if some of its objects are missing, and give up their records.
   acceptLoss: false
 
-# Memory beyond the broker's own use becomes page cache, which makes reads fast.
+# Memory beyond the broker's own use becomes page cache, which makes reads fast. The budget for clients
+# (client.memory.max.bytes) is a quarter of the limit, or else of the request.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 

@@ -19,6 +19,7 @@ use kafka_protocol::protocol::{Decodable, Encodable};
 pub use chunks::{ChunkWriter, Chunks};
 pub use own::offsets_max;
 
+use crate::denial::MissingPermission;
 use crate::frame::SIZE_LEN;
 use crate::guard::{self, GuardError, GuardProblem};
 use crate::header::{self, HeaderError};
@@ -255,11 +256,26 @@ pub fn encode_response<B: ApiBody>(
     correlation_id: i32,
     response: &B,
 ) -> Result<Chunks, EncodeError> {
+    encode_response_with(key, version, correlation_id, None, response)
+}
+
+/// Like [`encode_response`], with the permission that the request lacked. Only the header of a
+/// flexible version has room for it.
+pub fn encode_response_with<B: ApiBody>(
+    key: ApiKey,
+    version: i16,
+    correlation_id: i32,
+    missing: Option<&MissingPermission>,
+    response: &B,
+) -> Result<Chunks, EncodeError> {
     assert!(B::KEY == key && !B::IS_REQUEST, "{key:?} has another response type");
     encode(version, response, |out| {
         out.put_i32(correlation_id);
         if versions::response_header_version(key, version) >= 1 {
-            out.put_u8(0);
+            match missing {
+                Some(missing) => out.put_slice(&missing.to_tagged_fields()),
+                None => out.put_u8(0),
+            }
         }
     })
 }

@@ -34,7 +34,8 @@ pub use self::clients::{
 pub use self::codec::Reply;
 pub use self::peers::{ListPeerFailures, PeerFailure};
 pub use self::pipelines::{
-    ClientName, DescribePipelines, Pipelines, Refusal, Rhythm, TopicWrites, Writer,
+    ClientName, CommitWait, DescribePipelines, Limit, LimitUsage, Pipelines, Refusal, Rhythm,
+    TopicWrites, Writer,
 };
 pub use self::queue::{DescribeQueues, HintBacklogs, Queue};
 pub use self::registry::{

@@ -22,6 +22,10 @@ messages! {
         topics: Vec<TopicWrites>,
         /// The backlogs that [are troubled](Backlog::is_troubled), as of the last measurement.
         backlogs: Vec<Backlog>,
+        /// The limits that clients have reached, or are about to reach.
+        limits: Vec<LimitUsage>,
+        /// The groups whose consumers spend most of their time waiting for offset commits.
+        commit_waits: Vec<CommitWait>,
         /// True if the user may not see all facts.
         is_restricted: bool,
     }
@@ -59,10 +63,47 @@ messages! {
         error: ClientError,
         /// The group that the client may not use, or cannot join; otherwise empty.
         group: String,
+        /// The topic that keeps a missing one from being created, because their names differ only in
+        /// `.` and `_`; otherwise empty.
+        colliding_topic: String,
         /// True if a login has failed for a user of the broker's `sasl.jaas.config`.
         is_configured_user: bool,
         /// The times of the errors.
         rhythm: Rhythm,
+    }
+
+    /// The use of one limit of a broker.
+    #[derive(Debug, Default)]
+    LimitUsage {
+        /// The broker's id.
+        broker: i32,
+        /// The [name](Limit::name) of the limit.
+        limit: String,
+        /// The principal or the address that uses the most of it, or was refused.
+        tenant: String,
+        /// The amount in use, in bytes or connections.
+        used: i64,
+        /// The stored state of all other tenants, and that from before a restart, in bytes.
+        used_by_others: i64,
+        /// The amount at which the broker refuses more.
+        max: i64,
+        /// The present value of the setting that raises the limit.
+        setting: i64,
+        /// True if the limit has refused a client within the last minute.
+        is_refusing: bool,
+    }
+
+    /// The time that a consumer of a group spends waiting for its offset commits.
+    #[derive(Debug, Default)]
+    CommitWait {
+        /// The group.
+        group: String,
+        /// The rate of the consumer's commits.
+        commits_per_second: i32,
+        /// The share of the consumer's time, from 0 to 100.
+        percent: i32,
+        /// True if each commit waits for a sync, as it does without `write.caching`.
+        is_synced: bool,
     }
 
     /// The writes to a topic.
@@ -90,6 +131,60 @@ messages! {
     }
 }
 
+/// A limit with which a broker protects its memory and its file descriptors from clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Limit {
+    /// The memory for groups, transactional ids and producer ids.
+    StoredState,
+    /// The memory for the sessions and windows of share groups.
+    Sessions,
+    /// The memory for requests and unsent responses.
+    Requests,
+    /// `max.connections`, or the number of connections that fit into the memory.
+    Connections,
+    /// `max.connections` with the prefix of a listener.
+    ListenerConnections,
+    /// `max.connections.per.ip`.
+    ConnectionsPerIp,
+    /// `max.connection.creation.rate`, or the quota of an address.
+    ConnectionRate,
+    /// The process's limit on open files.
+    FileDescriptors,
+}
+
+impl Limit {
+    /// All limits.
+    pub const ALL: [Self; 8] = [
+        Self::StoredState,
+        Self::Sessions,
+        Self::Requests,
+        Self::Connections,
+        Self::ListenerConnections,
+        Self::ConnectionsPerIp,
+        Self::ConnectionRate,
+        Self::FileDescriptors,
+    ];
+
+    /// Returns its name on the wire and in metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::StoredState => "stored_state",
+            Self::Sessions => "sessions",
+            Self::Requests => "requests",
+            Self::Connections => "connections",
+            Self::ListenerConnections => "listener_connections",
+            Self::ConnectionsPerIp => "connections_per_ip",
+            Self::ConnectionRate => "connection_rate",
+            Self::FileDescriptors => "file_descriptors",
+        }
+    }
+
+    /// Returns the limit with this name.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|limit| limit.name() == name)
+    }
+}
+
 impl Pipelines {
     /// Removes the facts that a user may not see. `may_describe` has the permissions of that user, whose name is `principal`.
     pub fn restrict(&mut self, principal: &str, may_describe: impl Fn(ResourceType, &str) -> bool) {
@@ -97,10 +192,12 @@ impl Pipelines {
         let may_see = |client: &ClientName| sees_all_clients || client.principal == principal;
         let before = (self.topics.len(), self.backlogs.len());
         self.refusals.retain(|it| may_see(&it.client));
-        for Refusal { error, group, .. } in &mut self.refusals {
-            for (resource, name) in
-                [(ResourceType::Topic, &mut error.topic), (ResourceType::Group, group)]
-            {
+        for Refusal { error, group, colliding_topic, .. } in &mut self.refusals {
+            for (resource, name) in [
+                (ResourceType::Topic, &mut error.topic),
+                (ResourceType::Topic, colliding_topic),
+                (ResourceType::Group, group),
+            ] {
                 if !name.is_empty() && !may_describe(resource, name) {
                     name.clear();
                 }
@@ -114,6 +211,8 @@ impl Pipelines {
             may_describe(ResourceType::Group, &it.group)
                 && may_describe(ResourceType::Topic, &it.topic)
         });
+        self.limits.retain(|usage| sees_all_clients || usage.tenant == principal);
+        self.commit_waits.retain(|wait| may_describe(ResourceType::Group, &wait.group));
         self.is_restricted |=
             !sees_all_clients || before != (self.topics.len(), self.backlogs.len());
     }

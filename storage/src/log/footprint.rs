@@ -12,6 +12,8 @@ pub struct Footprint {
     pub needed_bytes: u64,
     /// The space that [`Log::release_preallocated`] gives back.
     pub preallocated_bytes: u64,
+    /// True if the log starts inside its oldest segment, so that deleted records take space.
+    pub has_deleted_records: bool,
 }
 
 impl Footprint {
@@ -32,6 +34,10 @@ impl Log {
         Footprint {
             needed_bytes: sealed + self.with_indexes(self.active.size()),
             preallocated_bytes: self.active.surplus(),
+            has_deleted_records: self
+                .segments()
+                .next()
+                .is_some_and(|oldest| oldest.base_offset < self.start_offset()),
         }
     }
 

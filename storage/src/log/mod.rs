@@ -153,6 +153,8 @@ struct Unsynced {
     epochs: bool,
     /// The state of the producers when the active segment began.
     snapshot: Option<Snapshot>,
+    /// The number of producers that are forgotten, but that a replay would bring back.
+    forgotten_producers: usize,
     /// The number of truncations and relocations. If it changes during a flush, the result of that flush is ignored. Locked while a flush
     /// writes small files, so that none of them refers to truncated records.
     truncations: Arc<Mutex<u64>>,

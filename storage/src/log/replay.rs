@@ -11,7 +11,30 @@ use crate::producer::snapshot::{CorruptSnapshot, Snapshot, candidates, file_name
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, View, Walk};
 
+/// The number of forgotten producers that justifies a snapshot.
+const FORGOTTEN_PRODUCERS_MIN: usize = 100;
+
 impl Log {
+    /// Counts producers that have expired or were evicted. A replay would bring them back, and a
+    /// segment can have millions. So once they outnumber the others, the next flush writes a
+    /// snapshot without them. Blocks.
+    ///
+    /// # Errors
+    /// If an earlier such snapshot cannot be removed. The new one is still written.
+    pub fn record_forgotten_producers(&mut self, count: usize) -> io::Result<()> {
+        self.unsynced.forgotten_producers += count;
+        let is_due =
+            self.unsynced.forgotten_producers >= self.producers.len().max(FORGOTTEN_PRODUCERS_MIN);
+        // The snapshot of a roll must not be replaced, because it belongs to its segment.
+        if !is_due || self.unsynced.snapshot.is_some() {
+            return Ok(());
+        }
+        self.unsynced.snapshot = self.producers.snapshot();
+        self.unsynced.forgotten_producers = 0;
+        // The latest snapshot on disk stays until a later call, so a crash always finds one.
+        self.remove_strays(&self.snapshots()?, self.producers.saved_end())
+    }
+
     /// Loads the latest valid snapshot, and applies the batches after it.
     pub(super) fn load_producers(
         &mut self,
@@ -81,7 +104,8 @@ impl Log {
         Ok(Producers::new(self.offsets.start))
     }
 
-    /// Removes the snapshots of earlier shutdowns, which are no longer needed.
+    /// Removes the snapshots before `loaded` that belong to no segment, such as those of earlier
+    /// shutdowns.
     fn remove_strays(&self, snapshots: &[Offset], loaded: Offset) -> io::Result<()> {
         let bases: Vec<_> = self.segments().map(|segment| segment.base_offset).collect();
         let strays = strays(snapshots, &bases).into_iter();

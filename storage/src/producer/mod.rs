@@ -173,6 +173,15 @@ impl Producers {
         }
     }
 
+    /// Forgets a producer before it expires, unless its transaction is open. Returns whether it did.
+    pub fn evict(&mut self, id: ProducerId) -> bool {
+        let is_idle = self.producers.get(&id).is_some_and(|state| state.open_since.is_none());
+        if is_idle {
+            self.producers.remove(&id);
+        }
+        is_idle
+    }
+
     /// Forgets the batches of a producer, so that none of them has a duplicate, and its next batch must have the sequence 0.
     pub fn forget_batches(&mut self, id: ProducerId) {
         if let Some(state) = self.producers.get_mut(&id) {
@@ -194,6 +203,11 @@ impl Producers {
     /// Notes that the snapshot is on disk.
     pub fn saved(&mut self, snapshot: &Snapshot) {
         self.saved = snapshot.end;
+    }
+
+    /// Returns the end of the latest snapshot on disk.
+    pub(crate) fn saved_end(&self) -> Offset {
+        self.saved
     }
 
     /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.

@@ -2,8 +2,8 @@
 
 use sapwood_tests::examples::{Handling, pages};
 use sapwood_tests::fixtures::docs::examples;
-use sapwood_tests::process::workspace;
-use std::collections::BTreeSet;
+use sapwood_tests::process::{CmdOutput, workspace};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -67,7 +67,7 @@ fn sources() -> String {
         }
     }
     let mut text = String::new();
-    for name in ["broker", "storage/src", "client/src", "protocol/src"] {
+    for name in ["broker", "storage/src", "client", "protocol/src"] {
         gather(&workspace().join(name), &mut text);
     }
     normalized(&text.replace("\\\n", ""))
@@ -95,6 +95,36 @@ fn every_message_in_the_error_index_exists_in_the_code() {
         count += 1;
     }
     assert!(count > 20, "only {count} messages");
+}
+
+/// Advice that needs a broken cluster is hard to follow in a test, but it must at least be valid.
+#[test]
+fn every_command_that_the_code_names_exists_with_its_options() {
+    // A comment may have a line break within a command.
+    let sources = sources().replace(" /// ", " ").replace(" //! ", " ");
+    let mut commands = BTreeSet::new();
+    for rest in sources.split("`sapwood ").skip(1) {
+        commands.insert(rest.split('`').next().expect("a split has a first part"));
+    }
+    let is_name = |word: &&str| {
+        !word.starts_with('-') && word.chars().all(|it| it.is_ascii_lowercase() || it == '-')
+    };
+    let mut helps = BTreeMap::new();
+    for command in &commands {
+        let mut path = Vec::from_iter(command.split(' ').take_while(is_name));
+        if path.is_empty() {
+            continue;
+        }
+        path.push("--help");
+        let help = helps
+            .entry(path.clone())
+            .or_insert_with(|| CmdOutput::by_sapwood(&path).expect("sapwood runs"));
+        assert_eq!(help.code, Some(0), "sapwood {command}: {}", help.err);
+        for option in command.split(' ').filter(|word| word.starts_with('-')) {
+            assert!(help.out.contains(option), "sapwood {command} has no {option}");
+        }
+    }
+    assert!(commands.len() > 150, "only {} commands", commands.len());
 }
 
 /// The default of Debian's Prometheus is `/var/lib/prometheus`, so it panics for an ordinary user.

@@ -305,7 +305,10 @@ fn a_broker_uses_provided_values_and_clients_cannot_read_them() {
     };
     let succeed = |words: &str| {
         let output = run(words);
-        assert!(output.code == Some(0) && !output.err.contains("warning"), "{words}: {output:?}");
+        // One of the keys below has no effect, which is not what this test is about.
+        let mut lines = output.err.lines().filter(|line| !line.contains(" has no effect: "));
+        let has_warning = lines.any(|line| line.contains("warning"));
+        assert!(output.code == Some(0) && !has_warning, "{words}: {output:?}");
         output
     };
     succeed("topic create provided");

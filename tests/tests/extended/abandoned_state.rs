@@ -23,9 +23,11 @@ use protocol::messages::{
     JoinGroupRequest, OffsetCommitRequest, ProduceRequest,
 };
 use protocol::{ErrorCode, StrBytes, codec};
+use sapwood_tests::fixtures::doctor::{await_finding, follow_advice};
 use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 use sapwood_tests::raw_client::{RawClient, member, one_record};
+use sapwood_tests::raw_producer::RawProducer;
 
 const LIMIT: Duration = Duration::from_secs(60);
 const PARTITIONS: i32 = 50;
@@ -137,6 +139,26 @@ fn a_tenant_without_room_keeps_committing_and_gets_room_by_deleting_groups() {
     let groups = (0..refused).map(|number| group(number).into()).collect();
     tenants.eve.call(2, &DeleteGroupsRequest::default().with_groups_names(groups));
     await_success(&mut tenants.eve, commit, refused);
+}
+
+#[test]
+fn doctor_warns_before_the_limit_and_then_names_a_remedy_without_a_restart() {
+    let mut tenants = Tenants::start();
+    let bootstrap = tenants.broker.address().to_string();
+    fill_most_of_the_room(&mut tenants.eve);
+    await_finding(&bootstrap, "will soon refuse new groups");
+    let refused = tenants.exhaust(commit, 100);
+    let finding = await_finding(&bootstrap, "has refused new groups");
+    follow_advice(&bootstrap, &finding);
+    await_success(&mut tenants.eve, commit, refused);
+}
+
+/// Takes about 95 % of a tenant's room with offsets, which are never evicted.
+fn fill_most_of_the_room(client: &mut RawClient) {
+    await_success(client, commit, 0);
+    for number in 1..54 {
+        assert_eq!(commit(client, number), 0);
+    }
 }
 
 #[test]
@@ -271,7 +293,8 @@ fn restarts_do_not_let_groups_outgrow_the_budget() {
         count = refused.expect("the state has a limit");
         tenants.restart();
     }
-    assert!(count * 200_000 < BUDGET, "Eve has {count} groups");
+    // Stored state has 1.5 times the budget, and small tenants a sixteenth of that on top.
+    assert!(count * 200_000 < BUDGET / 10 * 16, "Eve has {count} groups");
     await_success(&mut tenants.eve, commit, count - 1);
     let newcomer = member("small");
     assert_eq!(tenants.ada.call(1, &newcomer).error_code, 0, "a small tenant still has room");
@@ -333,12 +356,17 @@ fn existing_groups_and_transactional_ids_keep_working_when_new_ones_are_refused(
     assert_eq!(tenants.eve.call(1, &join).error_code, 0);
     tenants.run("topic create wide -p 300");
     tenants.exhaust(commit, 100);
+    let small: Create = |client, number| commit_in(client, 100 + number, "logs", "");
+    let smallest: Create = |client, number| init_producer(client, 1 + number).error_code;
+    for create in [small, smallest] {
+        assert!((0..1_000).any(|number| create(&mut tenants.eve, number) != 0));
+    }
     use_up_room(&mut tenants.ada);
 
     let eve = &mut tenants.eve;
     let no_room = ErrorCode::CoordinatorLoadInProgress.code();
     assert_eq!(eve.call(1, &member("new")).error_code, no_room);
-    assert_eq!(init_producer(eve, 1).error_code, no_room);
+    assert_eq!(init_producer(eve, 1_001).error_code, no_room);
 
     assert_eq!(commit_in(eve, 0, "wide", ""), 0, "the first offsets in a topic");
     assert_eq!(commit_in(eve, 0, "wide", "longer"), 0, "longer metadata");
@@ -384,6 +412,8 @@ fn a_tenant_pays_for_its_producers_and_a_refusal_keeps_their_order() {
     let mut tenants = Tenants::start();
     tenants.run("topic create other -p 1");
     await_success(&mut tenants.eve, |client, id| produce(client, OTHER, id, 0), 0);
+    // The rest holds fewer than the 100 newest ids of each partition, which are not evicted.
+    fill_most_of_the_room(&mut tenants.eve);
     let refused = tenants.exhaust_until(no_room, begin, 2_000);
     assert_eq!(produce(&mut tenants.eve, LOGS, 0, 1), 0, "a known producer continues");
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), no_room.code());
@@ -395,6 +425,40 @@ fn a_tenant_pays_for_its_producers_and_a_refusal_keeps_their_order() {
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), no_room.code(), "it would overtake");
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), 0);
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), 0);
+}
+
+/// A job that starts once a minute got every new producer of its host refused within a day.
+#[test]
+fn idle_producers_make_room_but_active_and_transactional_ones_stay() {
+    const LOGS: (&str, i32) = ("logs", PARTITIONS);
+    const ACTIVE: usize = 1_000_000;
+    let mut tenants = Tenants::start();
+    await_success(&mut tenants.eve, |client, _| produce(client, LOGS, ACTIVE, 0), 0);
+    let mut transactional = RawProducer::connect(tenants.broker.address(), "open", "logs");
+    let identity = transactional.init(900_000);
+    assert_eq!(transactional.write(identity, 0), ErrorCode::None);
+
+    // The room holds about 900 jobs, and an id must be idle for five seconds.
+    let mut sequence = 0;
+    for job in 0..1_500 {
+        assert_eq!(produce(&mut tenants.eve, LOGS, 1_000 + job, 0), 0, "job {job}");
+        if job % 20 == 0 {
+            sequence += 1;
+            assert_eq!(produce(&mut tenants.eve, LOGS, ACTIVE, sequence), 0);
+        }
+        wait::pause(Duration::from_millis(8));
+    }
+    let out_of_order = ErrorCode::OutOfOrderSequenceNumber;
+    assert_eq!(produce(&mut tenants.eve, LOGS, ACTIVE, sequence + 2), out_of_order.code());
+    assert_eq!(transactional.write(identity, 2), out_of_order);
+    assert_eq!(produce(&mut tenants.eve, LOGS, 1_000, 7), 0, "an evicted producer may continue");
+
+    // A replay of the log brings back evicted ids, which must not take the room again.
+    tenants.broker.kill();
+    tenants.broker.restart().expect("it starts again");
+    let mut eve = RawClient::connect(tenants.broker.address());
+    await_success(&mut eve, |client, id| produce(client, LOGS, id, 0), 5_000);
+    assert_eq!(produce(&mut eve, LOGS, ACTIVE, sequence + 2), out_of_order.code());
 }
 
 /// Before, the names of one client took the room of all users at its address.

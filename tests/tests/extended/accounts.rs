@@ -145,6 +145,26 @@ async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
     );
 }
 
+/// Each connection got one waiting fetch, whatever its tenant held, which killed a small broker.
+#[tokio::test]
+async fn small_waiting_fetches_of_many_connections_stop_at_the_room_of_their_tenant() {
+    let it = Fixture::start(0, &[]).await;
+    run_sapwood(&it.broker.address().to_string(), "topic alter logs -p 240").expect("partitions");
+    let mut request = fetch(0).with_min_bytes(i32::MAX).with_max_wait_ms(3_600_000);
+    let numbered = |index| FetchPartition::default().with_partition(index);
+    request.topics[0].partitions.extend((1..240).map(numbered));
+    let request = frame(4, &request);
+    let _waiting = [(); 300].map(|()| {
+        let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
+        stream.write_all(&request).expect("the request is sent");
+        stream
+    });
+    let are_paused = || it.metric("sapwood_network_reads_paused_total") >= 100.0;
+    wait::until("the pauses", LIMIT, || are_paused().then_some(())).expect("the room runs out");
+    let held = it.metric("sapwood_account_bytes{holding=\"requests\"}");
+    assert!(held < 0.6 * BUDGET as f64, "the requests hold {held} bytes");
+}
+
 #[tokio::test]
 async fn stalled_connections_of_a_tenant_without_room_are_closed() {
     let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;
@@ -203,20 +223,54 @@ async fn unread_copies_of_a_huge_batch_stop_at_the_room_of_their_tenant() {
     let it = Fixture::start(0, &settings).await;
     let written = it.ada().call(9, &one_record_of(LOGS, &vec![b'x'; 8_000_000], 30_000));
     assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
-    let _unread = [(); 50].map(|()| {
-        let mut stream = it.blocked_connection(1);
+    let mut unread = Vec::new();
+    for _ in 0..25 {
+        unread.push(it.blocked_connection(1));
+        unread.push(TcpStream::connect(it.broker.address()).expect("a connection"));
+    }
+    for stream in &mut unread {
         stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
-        stream
-    });
-    let closed = "sapwood_connections_closed_total{listener=\"PLAINTEXT\",reason=\"stalled\"}";
-    let are_closed = || it.metric(closed) >= 48.0;
-    wait::until("the surplus", LIMIT, || are_closed().then_some(())).expect("it is dropped");
+    }
+    let are_handled = || it.metric("sapwood_requests_total{api=\"Fetch\"}") >= 25.0;
+    wait::until("the fetches", LIMIT, || are_handled().then_some(())).expect("they are answered");
+    // All but one have waited for a permit in vain, and have no records.
     let held = it.metric("sapwood_account_bytes{holding=\"responses\"}");
     assert!(held < BUDGET as f64, "the responses hold {held} bytes");
+    let read = it.metric("sapwood_topic_bytes_out_total{topic=\"logs\"}");
+    assert!((8e6..2e7).contains(&read), "the broker has read {read} bytes");
 
     let fetched = it.ada().call(11, &fetch(0));
     let records = fetched.responses[0].partitions[0].records.as_ref();
     assert!(records.is_some_and(|records| records.len() > 8_000_000));
+}
+
+/// They got each other disconnected, again and again.
+#[tokio::test]
+async fn slow_readers_of_a_huge_record_take_turns_and_stay_connected() {
+    const RECORD_BYTES: usize = 12_000_000;
+    let it = Fixture::start(0, &[("message.max.bytes", "13000000")]).await;
+    let written = it.ada().call(9, &one_record_of(LOGS, &vec![b'x'; RECORD_BYTES], 30_000));
+    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
+    let read_slowly = || {
+        let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
+        let mut size = 0;
+        while size < RECORD_BYTES {
+            stream.write_all(&frame(11, &fetch(0))).expect("the request is sent");
+            let mut length = [0; 4];
+            stream.read_exact(&mut length).expect("a response");
+            size = u32::from_be_bytes(length) as usize;
+            // About 5 MB a second.
+            for chunk in vec![0; size].chunks_mut(100_000) {
+                stream.read_exact(chunk).expect("the connection stays open");
+                wait::pause(Duration::from_millis(20));
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..6 {
+            scope.spawn(read_slowly);
+        }
+    });
 }
 
 #[test]
@@ -368,9 +422,9 @@ async fn an_old_fetch_that_repeats_a_partition_stops_at_the_room_and_at_the_limi
 }
 
 #[tokio::test]
-async fn a_budget_beyond_half_of_the_memory_starts_with_a_warning() {
+async fn a_budget_beyond_a_third_of_the_memory_starts_with_a_warning() {
     let mut it = Fixture::start(0, &[("client.memory.max.bytes", "1000000000000000")]).await;
-    let warning = "client.memory.max.bytes exceeds half of the memory";
+    let warning = "client.memory.max.bytes exceeds a third of the memory";
     let is_logged = || it.broker.child().output().contains(warning).then_some(());
     wait::until("the warning", LIMIT, is_logged).expect("it is logged");
 }

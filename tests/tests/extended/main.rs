@@ -4,6 +4,7 @@
 mod abandoned_state;
 #[cfg(target_os = "linux")]
 mod accounts;
+mod advice;
 mod bench_assessment;
 mod bench_trouble;
 mod cluster;

@@ -24,8 +24,8 @@ section! {
     inter_broker_listener_name: Option<String> = "inter.broker.listener.name", null, Check::NotEmpty, READ_ONLY;
     /// The security protocol for connections between brokers, if `inter.broker.listener.name` is not set.
     security_inter_broker_protocol: SecurityProtocol = "security.inter.broker.protocol", "PLAINTEXT", Check::OneOf(SecurityProtocol::TEXTS), READ_ONLY;
-    /// The maximum number of open connections. Further connections are closed immediately.
-    /// By default, the memory of the machine or container is the limit: one connection for each 192 KiB.
+    /// The maximum number of open connections. Further connections are closed, except a few for the admin commands of `sapwood`.
+    /// By default, the memory of the machine or container is the limit: one connection for each 40 KiB, or 120 KiB with TLS.
     /// With the prefix `listener.name.NAME.`, it is a further limit for that listener.
     max_connections: Count<i32> = "max.connections", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The maximum number of open connections from one IP address.
@@ -56,11 +56,12 @@ section! {
     socket_request_max_bytes: Count<i32> = "socket.request.max.bytes", "104857600", at_least(1), READ_ONLY;
     /// The maximum size of a request from a client that has yet to authenticate, in bytes.
     sasl_server_max_receive_size: Count<i32> = "sasl.server.max.receive.size", "524288", Check::Any, READ_ONLY;
-    /// The memory that all clients together may keep alive, in bytes: requests, unsent responses, sessions and the like. One tenant gets at
-    /// most half of it. A tenant without room waits, or loses its sessions. −1 means a quarter of the memory of the machine or container.
+    /// The memory that all clients together may keep alive for requests, unsent responses and sessions, in bytes. Groups, transactional
+    /// ids and producer ids get one and a half times as much again. One tenant gets at most half of each. A tenant without room waits, or
+    /// loses its sessions and its oldest idle producer ids. −1 means a quarter of the memory of the machine or container.
     /// Other values must be at least 2 MiB. A request that needs more than this, and more than 64 MiB, is refused.
     /// Other nodes have a separate reserve. Sapwood-specific.
-    client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", at_least(-1), READ_ONLY;
+    client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", Check::BetweenOr(2 << 20, i64::MAX, -1), CLUSTER_WIDE;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust it. Kafka's default is 102400, which slows
     /// down fast connections.
     socket_send_buffer_bytes: i32 = "socket.send.buffer.bytes", "-1", at_least(-1), READ_ONLY;

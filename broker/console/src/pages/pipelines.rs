@@ -41,16 +41,21 @@ impl Pipelines {
 fn finding((kind, found): (ProblemKind, health::Finding)) -> Finding {
     use ProblemKind as K;
     let details = match kind {
-        K::RefusedLogin
+        K::LimitReached
+        | K::LimitNear
+        | K::RefusedLogin
         | K::RefusedAccess
         | K::RefusedTopic
         | K::RefusedRecords
         | K::RefusedJoin
         | K::SilentClient => "/clients",
         K::SilentTopic => "/topics",
-        K::DeletedUnread | K::NeverCommitted | K::StuckGroup | K::StoppedGroup | K::UnreadTopic => {
-            "/groups"
-        }
+        K::DeletedUnread
+        | K::SlowCommits
+        | K::NeverCommitted
+        | K::StuckGroup
+        | K::StoppedGroup
+        | K::UnreadTopic => "/groups",
     };
     let severity = match found.severity {
         health::Severity::Error => Severity::Critical,

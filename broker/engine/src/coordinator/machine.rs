@@ -161,7 +161,10 @@ impl PartitionMachine for group::Coordinator {
     }
 
     fn footprints(&self) -> Vec<(Arc<str>, usize)> {
-        self.stored().groups().map(|(id, _)| (id.as_str().into(), self.footprint(id))).collect()
+        self.stored()
+            .groups()
+            .map(|(id, _)| (Arc::clone(id.shared()), self.footprint(id)))
+            .collect()
     }
 
     fn take_resized(&mut self) -> Vec<Arc<str>> {
@@ -237,7 +240,7 @@ impl PartitionMachine for txn::Coordinator {
     }
 
     fn footprints(&self) -> Vec<(Arc<str>, usize)> {
-        self.stored().keys().map(|id| (id.as_str().into(), self.footprint(id))).collect()
+        self.stored().keys().map(|id| (Arc::clone(id.shared()), self.footprint(id))).collect()
     }
 
     fn take_resized(&mut self) -> Vec<Arc<str>> {

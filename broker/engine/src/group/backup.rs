@@ -26,7 +26,7 @@ impl Coordinator {
                     group: id.clone(),
                     topic: topic.clone(),
                     partition: *partition,
-                    value: Some(commit.clone()),
+                    value: Some(commit.as_ref().clone()),
                 }));
             }
         }

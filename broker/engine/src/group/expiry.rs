@@ -123,7 +123,7 @@ impl Coordinator {
                     group: id.clone(),
                     topic: topic.clone(),
                     partition: *partition,
-                    value: Some(CommittedOffset { committed, ..commit.clone() }),
+                    value: Some(CommittedOffset { committed, ..commit.as_ref().clone() }),
                 };
                 if place == Some(topic) {
                     // A new record would supersede the offset that a transaction has staged.

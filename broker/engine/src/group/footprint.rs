@@ -30,7 +30,9 @@ use crate::metadata::Image;
 /// The memory of a group, of a member and of an offset, without their texts and lists.
 const GROUP_BYTES: usize = 1 << 10;
 const MEMBER_BYTES: usize = 2 << 10;
-const OFFSET_BYTES: usize = 160;
+const OFFSET_BYTES: usize = 100;
+/// The memory of the allocation for an offset's metadata, without the text.
+const METADATA_BYTES: usize = 32;
 /// The memory of a pending member id, and of a classic member's copy in the stored generation.
 const ENTRY_BYTES: usize = 512;
 /// The memory of the maps that hold the members. A B-tree allocates room for eleven entries at once.
@@ -144,7 +146,7 @@ impl Coordinator {
                 if producer.is_some() && replaced == 0 {
                     bytes += 2 * MAP_BYTES;
                 }
-                bytes += (OFFSET_BYTES + offset.metadata.len()).saturating_sub(replaced);
+                bytes += (OFFSET_BYTES + metadata_bytes(&offset.metadata)).saturating_sub(replaced);
             }
         }
         bytes
@@ -306,7 +308,7 @@ fn stored_bytes(group: &StoredGroup) -> usize {
     let classic = group.metadata.iter().flat_map(|metadata| &metadata.members);
     let classic = classic.map(|it| ENTRY_BYTES + it.subscription.len() + it.assignment.len());
     offsets
-        .map(offset_bytes)
+        .map(|offset| offset_bytes(offset))
         .chain(group.offsets.keys().map(topic_bytes))
         .chain(classic)
         .sum::<usize>()
@@ -398,7 +400,11 @@ fn record_bytes<V: RecordValue>(value: &V) -> usize {
 }
 
 fn offset_bytes(offset: &CommittedOffset) -> usize {
-    OFFSET_BYTES + offset.metadata.len()
+    OFFSET_BYTES + metadata_bytes(&offset.metadata)
+}
+
+fn metadata_bytes(metadata: &str) -> usize {
+    if metadata.is_empty() { 0 } else { METADATA_BYTES + metadata.len() }
 }
 
 fn protocol_bytes(protocols: &[Protocol]) -> usize {

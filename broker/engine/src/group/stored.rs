@@ -1,6 +1,7 @@
 //! The stored state, which is built from the records. It is the only state that survives a restart or a change of coordinator.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use protocol::control::Outcome;
 use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
@@ -14,8 +15,9 @@ use super::share::ShareGroup;
 use super::staged::Staged;
 use super::streams::StreamsGroup;
 
-/// The committed offsets of one group.
-pub type Offsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, CommittedOffset>>;
+/// The committed offsets of one group. They are boxed, because a B-tree that is filled in order
+/// leaves half of its entries unused.
+pub type Offsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, Box<CommittedOffset>>>;
 
 /// Every group of the partition, as its records describe it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -121,7 +123,12 @@ impl Stored {
             match value {
                 Some(value) => {
                     let partitions = group.offsets.entry(topic.clone()).or_default();
-                    partitions.insert(partition, value.clone());
+                    let mut offset = Box::new(value.clone());
+                    if offset.metadata.is_empty() {
+                        // The default needs no allocation of its own.
+                        offset.metadata = Arc::default();
+                    }
+                    partitions.insert(partition, offset);
                 }
                 None => group.forget(topic, partition),
             }
@@ -179,7 +186,7 @@ impl Stored {
 impl StoredGroup {
     /// Returns the committed offset for a partition.
     pub fn offset(&self, topic: &TopicName, partition: PartitionIndex) -> Option<&CommittedOffset> {
-        self.offsets.get(topic)?.get(&partition)
+        self.offsets.get(topic)?.get(&partition).map(Box::as_ref)
     }
 
     /// Returns whether the last durable generation had members.

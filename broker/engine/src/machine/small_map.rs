@@ -57,6 +57,11 @@ impl<K: Ord, V> SmallMap<K, V> {
         }
     }
 
+    /// Frees the room that has no entries.
+    pub fn shrink_to_fit(&mut self) {
+        self.0.shrink_to_fit();
+    }
+
     /// Removes a key, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         let at = self.find(key).ok()?;

@@ -13,6 +13,11 @@ macro_rules! string_id {
                 Self(text.into())
             }
 
+            /// Returns the text itself, so that another table can keep it without a copy.
+            pub fn shared(&self) -> &std::sync::Arc<str> {
+                &self.0
+            }
+
             /// Returns the id as a string.
             pub fn as_str(&self) -> &str {
                 &self.0

@@ -32,6 +32,7 @@ impl Upkeep<'_> {
         set_config(config: LogConfig);
         cool();
         producers_mut() -> &mut Producers;
+        record_forgotten_producers(count: usize) -> io::Result<()>;
         release_preallocated() -> io::Result<()>;
         close_for_recovery() -> Result<(), CloseError>;
         roll_if_due(now: TimestampMs) -> Result<bool, AppendError>;

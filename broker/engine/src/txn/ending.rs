@@ -66,7 +66,7 @@ impl Coordinator {
 
     /// Returns the response to a retried EndTxn, or to an EndTxn for a transaction that the coordinator has aborted; otherwise `None`.
     fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
-        let known = self.stored.get(&request.id)?;
+        let known = self.transaction(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {
             return None;
         }
@@ -84,7 +84,8 @@ impl Coordinator {
 
     /// Aborts a transaction on the coordinator's initiative, and fences the producer.
     pub(super) fn abort(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
-        let Some(known) = self.stored.get(&id).filter(|known| known.state == State::Ongoing) else {
+        let Some(known) = self.transaction(&id).filter(|known| known.state == State::Ongoing)
+        else {
             return;
         };
         let (ended, producer) = (with_next_epoch(known), known.producer);
@@ -142,7 +143,7 @@ impl Coordinator {
             return;
         }
         self.pending_markers.remove(&id);
-        let Some(known) = self.stored.get(&id) else { return };
+        let Some(known) = self.transaction(&id) else { return };
         let State::Preparing(outcome) = known.state else { return };
         let value = Transaction {
             producer: known.next_id.map_or(known.producer, Producer::first),

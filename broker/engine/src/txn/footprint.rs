@@ -6,8 +6,8 @@ use super::ids::TransactionalId;
 use super::input::Request;
 use super::machine::Coordinator;
 
-/// The memory of an id without its text.
-const ID_BYTES: usize = 384;
+/// The memory of an id, with its entry in the host's charges, but without its text.
+const ID_BYTES: usize = 304;
 /// The memory of a partition in a transaction.
 const PARTITION_BYTES: usize = 96;
 

@@ -21,8 +21,8 @@ use crate::machine::{Instant, Machine, Now, Out, Producer, Ticket};
 #[derive(Debug)]
 pub struct Coordinator {
     config: TransactionConfig,
-    /// Hard state, which only `apply` changes.
-    pub(super) stored: BTreeMap<TransactionalId, Transaction>,
+    /// Hard state, which only `apply` changes. Boxed, because a B-tree leaves many entries unused.
+    pub(super) stored: BTreeMap<TransactionalId, Box<Transaction>>,
     /// Soft state: the requests that wait for the markers of the previous transaction, with their deadlines.
     pub(super) waiting: BTreeMap<TransactionalId, VecDeque<(Instant, Ticket, Request)>>,
     /// Soft state: each id's previous producer id and epoch, so that a producer that missed a response can repeat its request (KIP-360).
@@ -82,13 +82,13 @@ impl Machine for Coordinator {
             self.resized.insert(record.id.clone());
         }
         let before = match &record.value {
-            Some(value) => self.stored.insert(record.id.clone(), value.clone()),
+            Some(value) => self.stored.insert(record.id.clone(), Box::new(value.clone())),
             None => self.stored.remove(&record.id),
         };
         let commits = record.value.as_ref().is_some_and(is_committing);
         self.commits += u64::from(commits);
         self.committing += usize::from(commits);
-        self.committing -= usize::from(before.as_ref().is_some_and(is_committing));
+        self.committing -= usize::from(before.as_deref().is_some_and(is_committing));
     }
 
     fn wake_at(&self) -> Option<Instant> {
@@ -119,8 +119,12 @@ impl Coordinator {
     }
 
     /// Returns the hard state: everything that the records contain.
-    pub fn stored(&self) -> &BTreeMap<TransactionalId, Transaction> {
+    pub fn stored(&self) -> &BTreeMap<TransactionalId, Box<Transaction>> {
         &self.stored
+    }
+
+    pub(super) fn transaction(&self, id: &TransactionalId) -> Option<&Transaction> {
+        self.stored.get(id).map(Box::as_ref)
     }
 
     /// Returns whether the markers of this decision are still being written. An id has one decision at a time.
@@ -150,7 +154,7 @@ impl Coordinator {
         if self.stored.values().filter(|it| is_committing(it)).count() != self.committing {
             return Err("the commits that write their markers are miscounted".into());
         }
-        self.stored.values().try_for_each(Transaction::check)
+        self.stored.values().try_for_each(|transaction| transaction.check())
     }
 
     /// Starts the timers after a replay: open transactions get the rest of their timeout, and missing markers are requested again.
@@ -180,7 +184,7 @@ impl Coordinator {
             Request::VerifyPartitions(request) => self.verify(request),
             Request::EndTransaction(request) => self.end(now, request, out),
             Request::DescribeTransaction(request) => {
-                let found = self.stored.get(&request.id).cloned();
+                let found = self.transaction(&request.id).cloned();
                 let found = found.ok_or(ErrorCode::TransactionalIdNotFound);
                 let described = Described { id: request.id.clone(), found };
                 Response::Committed(Reply::DescribeTransaction(described))
@@ -207,7 +211,7 @@ impl Coordinator {
         if timeout.is_zero() || *timeout > self.config.timeout_max {
             return refused(ErrorCode::InvalidTransactionTimeout);
         }
-        let Some(known) = self.stored.get(id) else {
+        let Some(known) = self.transaction(id) else {
             return self.begin(now, request, Producer::first(*fresh), out);
         };
         let before = self.previous_producers.get(id).copied().or(known.ended_by);
@@ -258,7 +262,7 @@ impl Coordinator {
         id: &TransactionalId,
         producer: Producer,
     ) -> Result<&Transaction, ErrorCode> {
-        match self.stored.get(id) {
+        match self.transaction(id) {
             Some(known) if known.belongs_to(producer) => Ok(known),
             Some(known) if known.producer.id == producer.id => Err(ErrorCode::ProducerFenced),
             None if id.is_empty() => Err(ErrorCode::InvalidRequest),
@@ -319,7 +323,7 @@ impl Coordinator {
     }
 
     fn retry_markers(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
-        let Some(known) = self.stored.get(&id).cloned() else { return };
+        let Some(known) = self.transaction(&id).cloned() else { return };
         let State::Preparing(outcome) = known.state else { return };
         let decision =
             self.pending_markers.get(&id).copied().unwrap_or_else(|| self.next_decision());
@@ -331,7 +335,7 @@ impl Coordinator {
     fn serve_waiting(&mut self, now: Now, id: &TransactionalId, out: &mut Out<Self>) {
         let Some(waiting) = self.waiting.get_mut(id) else { return };
         let is_settled = |known: &Transaction| !matches!(known.state, State::Preparing(_));
-        let is_ready = self.stored.get(id).is_none_or(is_settled);
+        let is_ready = self.stored.get(id).is_none_or(|known| is_settled(known));
         let next = waiting.pop_front_if(|(until, ..)| is_ready || *until <= now.instant);
         if waiting.is_empty() {
             self.waiting.remove(id);

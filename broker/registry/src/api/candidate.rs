@@ -10,7 +10,7 @@ use super::checks::{Purpose, Ticket};
 use super::failure::{Failure, Outcome};
 use super::imports::{self, Imports};
 use super::submission::{Submission, with_inherited};
-use crate::catalog::{Config, Content, Metadata, Reference, Version, subject};
+use crate::catalog::{Config, Content, Metadata, Place, Reference, Version, subject};
 
 /// A submitted schema whose references exist. It has not been parsed yet.
 #[derive(Debug)]
@@ -21,14 +21,14 @@ pub(super) struct Candidate {
     pub(super) inherited: Content,
     /// The configuration that applies to its subject.
     pub(super) config: Config,
-    /// Its source, which is validated as a new schema.
+    /// Its source, which is validated as a new schema unless `validateNewSchemas` is false.
     pub(super) strict: Ticket,
     /// Its source, with the faults allowed that a stored schema may have.
     lenient: Ticket,
     /// The form in which it is stored and compared.
     pub(super) form: Form,
-    /// The subjects to which it refers, directly or not.
-    imported: BTreeSet<Arc<str>>,
+    /// The versions to which it refers, directly or not.
+    imported: BTreeSet<Place>,
 }
 
 impl Candidate {
@@ -45,14 +45,16 @@ impl Candidate {
         let mut admit = |is_stored| {
             call.checks.admit(imports.source(&sent, is_stored), Purpose::Needed).map_err(failed)
         };
-        let (strict, lenient) = (admit(false)?, admit(true)?);
+        let is_validated = config.validate_new_schemas != Some(false);
+        let strict = admit(!is_validated)?;
+        let lenient = admit(true)?;
         let candidate = Self {
             inherited: with_inherited(&sent, latest, &config),
             config,
             strict,
             lenient,
             form: if normalizes { Form::Normalized } else { Form::Stored },
-            imported: imports.versions().map(|it| it.place.subject.clone()).collect(),
+            imported: imports.versions().map(|it| it.place.clone()).collect(),
             sent,
         };
         // A parser's messages would reveal the referenced schemas.
@@ -64,7 +66,10 @@ impl Candidate {
 
     /// Fails unless the caller may get all schemas to which it refers.
     pub(super) fn require_references(&self, call: &Call<'_>) -> Outcome<()> {
-        self.imported.iter().try_for_each(|subject| call.access.require_reference(subject))
+        for place in &self.imported {
+            call.require_reference(call.catalog.version(place).expect("the import was found"))?;
+        }
+        Ok(())
     }
 
     /// Validates it as a new schema, and returns its text in its form.
@@ -127,6 +132,12 @@ impl Candidate {
         }
     }
 
+    /// Returns whether a version has this text. Its references may be other versions of the same files.
+    pub(super) fn has_text_of(&self, call: &mut Call<'_>, version: &Version) -> Outcome<bool> {
+        let stored = &version.content.text;
+        Ok(*stored == self.sent.text || *stored == self.text(call, self.form)?)
+    }
+
     fn has_references(&self, references: &[Reference]) -> bool {
         let own = &self.sent.references;
         own == references
@@ -137,7 +148,8 @@ impl Candidate {
 
 /// Returns whether a version of the subject has these references. Its readers may then send them.
 fn are_known(call: &Call<'_>, subject: &str, references: &[Reference]) -> bool {
-    call.catalog.versions(subject).any(|it| it.content.references == references)
+    !call.is_foreign_import(subject)
+        && call.catalog.versions(subject).any(|it| it.content.references == references)
 }
 
 /// Checks that the direct references exist, and replaces `latest` by a number.
@@ -152,10 +164,10 @@ fn pin_references(
     }
     let mut pinned = Vec::new();
     for reference in &sent.references {
-        if !are_known {
+        let target = imports::target(call.catalog, context, reference);
+        if !are_known && !target.is_some_and(|version| call.may_use_import(version)) {
             call.access.require_reference(&reference.target(context).subject)?;
         }
-        let target = imports::target(call.catalog, context, reference);
         let target = target.ok_or_else(|| invalid(sent, &imports::missing(reference)))?;
         pinned.push(Reference { version: target.place.version, ..reference.clone() });
     }

@@ -14,6 +14,7 @@ mod document;
 mod failure;
 mod imports;
 mod paths;
+mod proto_imports;
 mod query;
 mod reach;
 mod reply;
@@ -42,6 +43,16 @@ pub(crate) trait Rights {
 
     /// Returns the same without a record. It filters lists, and picks among alternatives.
     fn may(&self, operation: Operation, resource: Option<&str>) -> bool;
+
+    /// Returns whether an ACL denies the operation on a topic, without a record.
+    fn is_denied(&self, operation: Operation, topic: &str) -> bool;
+
+    /// Returns whether the caller may write to some topic, and no ACL of any user has this name or
+    /// a prefix of it. Nothing is recorded.
+    fn may_share_name(&self, name: &str) -> bool;
+
+    /// Records in the audit log that the caller adds its own version of an imported file.
+    fn record_import(&self, subject: &str);
 }
 
 /// The work that a request takes.

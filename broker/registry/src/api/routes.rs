@@ -401,7 +401,7 @@ pub(super) static ROUTES: &[Route] = &[
         path: "/sapwood/check",
         cost: Cost::Large,
         handler: check::accept,
-        summary: "Accepts the loss of unreadable records, and skips 100,000 ids.",
+        summary: "Accepts the loss of unreadable records, and skips the ids that they may have had.",
         parameters: "",
         needs: "Alter on the cluster",
     },

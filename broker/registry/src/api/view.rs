@@ -81,7 +81,7 @@ fn rewrite(call: &mut Call<'_>, version: &Version, form: Form) -> Outcome<Arc<st
     let imports = Imports::of(call.catalog, version.context(), &version.content, allowance)
         .map_err(failed)?;
     if form == Form::Resolved {
-        imports.versions().try_for_each(|it| call.access.require_reference(&it.place.subject))?;
+        imports.versions().try_for_each(|it| call.require_reference(it))?;
     }
     let ticket = call
         .checks

@@ -13,6 +13,10 @@ use crate::record::Entry;
 /// The number of ids that a context skips if records with ids may have been lost.
 const SKIPPED_IDS: i32 = 100_000;
 
+/// The id from which a context skips at least. An import may have brought ids far above those that
+/// remain, such as Confluent Cloud's from 100,001 on, and nothing shows that they were lost.
+const FIRST_ID_AFTER_LOSS: i32 = 1_000_000_000;
+
 /// The maximum number of losses for which a context skips ids at once. A link's source may impose any number.
 const LOSSES_MAX: i64 = 1_000;
 
@@ -51,7 +55,7 @@ impl Draft {
             let new_losses =
                 losses.saturating_sub(old.losses).saturating_abs().clamp(1, LOSSES_MAX);
             let ids = SKIPPED_IDS * i32::try_from(new_losses).expect("the maximum fits");
-            self.skip(context, ids, Placeholder { losses, accepted, ..old });
+            self.skip_lost(context, ids, Placeholder { losses, accepted, ..old });
         }
         self.catalog.greatest_id(context).checked_add(1)
     }
@@ -59,7 +63,7 @@ impl Draft {
     /// Accepts the unreadable records. The other contexts skip ids when they next need one.
     pub(crate) fn accept_unreadable(&mut self) {
         let (accepted, old) = (self.catalog.unreadable, self.catalog.placeholder(""));
-        self.skip("", SKIPPED_IDS, Placeholder { accepted, ..old });
+        self.skip_lost("", SKIPPED_IDS, Placeholder { accepted, ..old });
     }
 
     /// Adds a version, and its context if that is new.
@@ -140,6 +144,13 @@ impl Draft {
             }
         }
         (self.catalog, self.entries)
+    }
+
+    /// Like [`Self::skip`], but also past the ids of any lost import.
+    fn skip_lost(&mut self, context: &str, ids: i32, numbers: Placeholder) {
+        let below_first =
+            FIRST_ID_AFTER_LOSS.saturating_sub(self.catalog.greatest_id(context)).max(0);
+        self.skip(context, ids + below_first, numbers);
     }
 
     /// Writes a placeholder with these numbers, `ids` above the context's greatest id.

@@ -68,6 +68,11 @@ impl Catalog {
         self.versions.range(move |place| (*place.subject).cmp(subject)).map(|(_, it)| &**it)
     }
 
+    /// Returns the principal that has registered a version, unless it was an administrator.
+    pub(crate) fn owner_of(&self, version: &Version) -> Option<Arc<str>> {
+        self.ledger.owner(&Slot::Version(version.place.clone()))
+    }
+
     /// Returns whether a subject has a version, even a soft-deleted one.
     pub(crate) fn has_subject(&self, subject: &str) -> bool {
         self.versions(subject).next().is_some()

@@ -15,6 +15,8 @@ pub(crate) struct Config {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) normalize: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) validate_new_schemas: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compatibility_level: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compatibility_policy: Option<String>,
@@ -28,7 +30,7 @@ pub(crate) struct Config {
     pub(crate) default_rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) override_rule_set: Option<RuleSet>,
-    /// The fields that are stored, but have no effect.
+    /// The fields that have only one possible value here, and those that another registry has stored.
     #[serde(flatten)]
     pub(super) other: Map<String, Value>,
 }
@@ -53,6 +55,7 @@ impl Config {
         Self {
             alias: self.alias,
             normalize: self.normalize.or(wider.normalize),
+            validate_new_schemas: self.validate_new_schemas.or(wider.validate_new_schemas),
             compatibility_level: self.compatibility_level.or(wider.compatibility_level),
             compatibility_policy: self.compatibility_policy.or(wider.compatibility_policy),
             compatibility_group: self.compatibility_group.or(wider.compatibility_group),

@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use config::Grant;
 use engine::metadata::{Acls, Image};
 use protocol::ErrorCode;
-use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::acl::{ANY, CLUSTER_NAME, Operation, ResourceType};
+use protocol::denial::MissingPermission;
 use protocol::ids::TopicId;
 use uuid::Uuid;
 
@@ -25,6 +26,8 @@ struct Checker {
     access: Arc<Access>,
     image: Arc<Image>,
     client: Client,
+    /// The first permission that the request has lacked.
+    missing: OnceLock<MissingPermission>,
 }
 
 /// The reason why a request, or an item of it, is not handled.
@@ -43,8 +46,12 @@ impl Permissions {
     pub fn new(broker: &Broker, client: impl FnOnce() -> Client) -> Self {
         let access = &broker.access;
         let are_checked = access.authorizer.is_some() || access.audit.is_some();
-        let checker =
-            || Checker { access: Arc::clone(access), image: broker.image(), client: client() };
+        let checker = || Checker {
+            access: Arc::clone(access),
+            image: broker.image(),
+            client: client(),
+            missing: OnceLock::new(),
+        };
         Self(are_checked.then(|| Arc::new(checker())))
     }
 
@@ -107,15 +114,38 @@ impl Permissions {
     pub(crate) fn require_idempotent_write(&self) -> Result<(), Denial> {
         let operation = Operation::IdempotentWrite;
         let cluster = ResourceType::Cluster;
-        let may_write = self.authorizer().is_none_or(|(authorizer, image, requester)| {
+        let is_allowed =
+            self.may_write_any_topic() || self.allows(operation, cluster, CLUSTER_NAME);
+        self.record(operation, cluster, CLUSTER_NAME, is_allowed)
+    }
+
+    /// Returns whether the client may write to at least one topic. Nothing is recorded.
+    pub fn may_write_any_topic(&self) -> bool {
+        self.authorizer().is_none_or(|(authorizer, image, requester)| {
             authorizer.allows_any(image.acls(), requester, Operation::Write, ResourceType::Topic)
-        });
-        self.record(
-            operation,
-            cluster,
-            CLUSTER_NAME,
-            may_write || self.allows(operation, cluster, CLUSTER_NAME),
-        )
+        })
+    }
+
+    /// Returns whether an entry denies the operation on a topic. Nothing is recorded.
+    pub fn is_denied(&self, operation: Operation, topic: &str) -> bool {
+        self.authorizer().is_some_and(|(_, image, requester)| {
+            let resource = (ResourceType::Topic, topic);
+            Authorizer::has_deny_entry(image.acls(), requester, operation, resource)
+        })
+    }
+
+    /// Returns whether an ACL of any user names a topic, or a prefix of it.
+    pub fn has_own_acl(&self, topic: &str) -> bool {
+        self.authorizer().is_some_and(|(_, image, _)| {
+            let mut patterns = image.acls().applicable_to(ResourceType::Topic, topic);
+            patterns.any(|(pattern, _)| &*pattern.name != ANY)
+        })
+    }
+
+    /// Returns the first permission that was denied. It names the resource only if the client may
+    /// describe that, because the client may have named it by an id.
+    pub(crate) fn first_missing(&self) -> Option<&MissingPermission> {
+        self.0.as_ref()?.missing.get()
     }
 
     /// Returns whether a response may include something that the client has not asked for by name. A denial is not recorded,
@@ -196,7 +226,7 @@ impl Permissions {
     }
 
     fn authorizer(&self) -> Option<(&Authorizer, &Image, Requester<'_>)> {
-        let Checker { access, image, client } = &**self.0.as_ref()?;
+        let Checker { access, image, client, .. } = &**self.0.as_ref()?;
         Some((
             access.authorizer.as_ref()?,
             image,
@@ -205,7 +235,7 @@ impl Permissions {
     }
 
     /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership of a delegation token.
-    pub(crate) fn record(
+    pub fn record(
         &self,
         operation: Operation,
         resource: ResourceType,
@@ -220,7 +250,28 @@ impl Permissions {
                 is_allowed,
             );
         }
-        if is_allowed { Ok(()) } else { Err(Denial::Unauthorized(operation, resource)) }
+        if is_allowed {
+            return Ok(());
+        }
+        if let (Some(checker), Some((_, image, requester))) = (&self.0, self.authorizer()) {
+            checker.missing.get_or_init(|| {
+                let is_visible = self.allows(Operation::Describe, resource, name);
+                let named = (resource, name);
+                MissingPermission {
+                    principal: requester.principal.to_owned(),
+                    operation,
+                    resource,
+                    name: if is_visible { name.to_owned() } else { String::new() },
+                    has_deny_entry: Authorizer::has_deny_entry(
+                        image.acls(),
+                        requester,
+                        operation,
+                        named,
+                    ),
+                }
+            });
+        }
+        Err(Denial::Unauthorized(operation, resource))
     }
 }
 

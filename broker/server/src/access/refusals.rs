@@ -146,7 +146,7 @@ impl Key {
 #[derive(Debug)]
 struct Series {
     meter: RhythmMeter,
-    /// The reason why the last record was invalid. The text varies between records, so it is not part of the key.
+    /// The cause of the last refusal, if its error has several. The text varies, so it is not part of the key.
     fault: Option<String>,
     /// True if a client with this name has logged in since the series began.
     has_logged_in: bool,
@@ -223,7 +223,7 @@ impl Refusals {
         self.requests.lock().note(client.address, key, now);
     }
 
-    /// Records the error of a write, unless clients get over it by themselves. `fault` says why a record is invalid.
+    /// Records the error of a write, unless clients get over it by themselves. `fault` is its cause, if it has several.
     pub(crate) fn note_write(
         &self,
         client: &ClientName,
@@ -270,13 +270,35 @@ impl Refusals {
         self.missing_topics.lock().note(address, Key::of(client, api, code, topic), now);
     }
 
+    /// Records why a missing topic that a client has asked for could not be created on first use.
+    pub(crate) fn note_failed_creation(
+        &self,
+        client: &ClientName,
+        topic: &str,
+        why: &str,
+        now: Instant,
+    ) {
+        let Ok(address) = client.address.parse() else { return };
+        let key = Key::of(client, ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition, topic);
+        if let Some(series) = self.missing_topics.lock().note(address, key, now) {
+            series.fault = Some(cut(why));
+        }
+    }
+
     /// Returns all refusals, except those for a missing topic that has since been created.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<Refusal> {
         let mut all = self.logins.lock().list(now);
         all.extend(self.requests.lock().list(now));
         let missing = self.missing_topics.lock().list(now);
         let is_missing = |topic: &str| !topic.is_empty() && image.topic(topic).is_none();
-        all.extend(missing.into_iter().filter(|it| is_missing(&it.error.topic)));
+        for mut refusal in missing.into_iter().filter(|it| is_missing(&it.error.topic)) {
+            if let Some(other) = image.topics().colliding_with(&refusal.error.topic) {
+                refusal.colliding_topic = other.to_string();
+                // The reason has that name too, and not every reader may see it.
+                refusal.error.reason.clear();
+            }
+            all.push(refusal);
+        }
         // A finding must not present the shared entry as the name of a client.
         for refusal in all.iter_mut().filter(|it| it.client.client_id == OTHERS) {
             refusal.client.client_id.clear();
@@ -370,7 +392,15 @@ impl Table {
                 let reason = series.fault.clone().unwrap_or(reason);
                 let client = ClientName { address: address.to_string(), principal, client_id };
                 let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
-                all.push(Refusal { client, error, group, is_configured_user, rhythm });
+                let colliding_topic = String::new();
+                all.push(Refusal {
+                    client,
+                    error,
+                    group,
+                    colliding_topic,
+                    is_configured_user,
+                    rhythm,
+                });
             }
         }
         all

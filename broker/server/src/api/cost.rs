@@ -31,6 +31,9 @@ const CONFIGS_OPTION_BYTES: usize = 8 << 10;
 /// The memory of the shorter result that describes a new topic.
 const NEW_TOPIC_BYTES: usize = 8 << 10;
 
+/// The memory of a waiting fetch for each byte of its request, whose partitions take 16 bytes or more.
+const FETCH_EXPANSION: usize = 32;
+
 /// The source of a response's size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Growth {
@@ -125,6 +128,16 @@ pub fn of_frame(frame: &Bytes) -> usize {
     }
 }
 
+/// Guesses the cost of a small request without a pass over it. Only a fetch needs more than its size
+/// in advance, because its client decides how long it waits.
+pub(crate) fn of_small_frame(frame: &Bytes) -> usize {
+    let code = frame.first_chunk::<2>().map(|code| i16::from_be_bytes(*code));
+    if code == Some(ApiKey::Fetch as i16) || code == Some(ApiKey::ShareFetch as i16) {
+        return frame.len() * FETCH_EXPANSION;
+    }
+    frame.len()
+}
+
 /// Returns the cost of a request that the guard has measured. The results of its items take about as much as the decoded items.
 pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
     let copies = match key {
@@ -148,12 +161,13 @@ pub(super) fn check(call: &Call<'_>, api: ApiKey, cost: usize) -> Result<(), Rej
     if cost <= CEILING_MIN {
         return Ok(());
     }
-    let budget = call.broker.config().network.client_memory(call.broker.platform.memory_bytes);
+    let budget = call.broker.accounts.budget();
     let ceiling = budget.max(CEILING_MIN);
     if cost <= ceiling {
         return Ok(());
     }
     let tenant = call.peer.tenant();
+    call.broker.accounts.of(&tenant).record_refusal(extension::Limit::Requests, cost, ceiling);
     if call.broker.access.should_log(tenant.clone(), ("memory", &tenant, api)) {
         warn!(
             ?tenant,

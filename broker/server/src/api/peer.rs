@@ -15,7 +15,7 @@ use crate::access::clients::{Activity, ActivityGuard};
 use crate::access::permissions::Permissions;
 use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
-use crate::scheduling::{Account, Origin, Tenant};
+use crate::scheduling::{Account, Origin, PermitSlot, Tenant};
 use crate::telemetry::SoftwareGuard;
 
 /// The type of node that a listener provides access to (KIP-919).
@@ -70,6 +70,8 @@ pub(crate) struct ClientConnection {
     pub(crate) endpoint_type: EndpointType,
     /// Counts this connection in the metrics for its client software, if the client named its software in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
+    /// True if that software is Sapwood's own client.
+    pub(super) is_sapwood: bool,
     /// Its entry in the list of clients. `None` whenever its name may have changed.
     pub(super) activity: Option<ActivityGuard>,
     /// The state of its login.
@@ -80,6 +82,8 @@ pub(crate) struct ClientConnection {
     pub(crate) is_follower: bool,
     /// The memory in bytes that its last request holds until the response is complete. A handler that parks more adds to it.
     pub(crate) request_cost: usize,
+    /// Passes the permit of a response beyond its tenant's room to the connection.
+    pub(crate) permit_slot: PermitSlot,
     /// True if its client id or its fetch says that it is another node.
     claims_node: bool,
     /// Its account, once it has logged in.
@@ -133,11 +137,13 @@ impl ClientConnection {
             listener,
             endpoint_type,
             software: None,
+            is_sapwood: false,
             activity: None,
             login,
             pause: Pause::default(),
             is_follower: false,
             request_cost: 0,
+            permit_slot: PermitSlot::default(),
             claims_node: false,
             account: OnceLock::new(),
             tls_principal,

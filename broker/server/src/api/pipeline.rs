@@ -7,6 +7,7 @@ use bytes::Bytes;
 use engine::machine::Instant;
 use platform::{Clock, Workers};
 use protocol::codec::{self, Checked, DecodeError};
+use protocol::denial::MissingPermission;
 use protocol::header::{self, RequestHead};
 use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode};
@@ -206,6 +207,8 @@ fn process<A: Api>(
         let authorized = authorize(&mut request, version, &call.permissions);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
+    // A handler may deny something later, so the permissions are asked only for the response.
+    let permissions = call.peer.is_sapwood.then(|| call.permissions.clone());
     let (stage, amendments) = match admitted {
         Ok(amendments) => (A::handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),
@@ -220,7 +223,8 @@ fn process<A: Api>(
             if let Some(join) = &join {
                 A::each_error(&response, &mut |code| join.note_outcome(A::KEY, code));
             }
-            encode::<A>(version, correlation_id, &response)
+            let missing = permissions.as_ref().and_then(Permissions::first_missing);
+            encode::<A>(version, correlation_id, missing, &response)
         })
     }))
 }
@@ -287,8 +291,13 @@ fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Resul
     Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
 }
 
-fn encode<A: Api>(version: i16, correlation_id: i32, response: &A::Response) -> Vec<Bytes> {
-    match codec::encode_response(A::KEY, version, correlation_id, response) {
+fn encode<A: Api>(
+    version: i16,
+    correlation_id: i32,
+    missing: Option<&MissingPermission>,
+    response: &A::Response,
+) -> Vec<Bytes> {
+    match codec::encode_response_with(A::KEY, version, correlation_id, missing, response) {
         Ok(chunks) => chunks.into_vec(),
         // A response that does not encode in its own version is a bug. Dropping it would make the client wait forever.
         Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),
@@ -336,7 +345,12 @@ fn unsupported(
 ) -> RawResponse {
     if row.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();
-        return RawResponse::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
+        return RawResponse::Ready(encode::<ApiVersionsRequest>(
+            0,
+            head.correlation_id,
+            None,
+            &response,
+        ));
     }
     let tenant = peer.tenant();
     if broker.access.should_log(tenant.clone(), ("version", &tenant, row.key, head.version)) {

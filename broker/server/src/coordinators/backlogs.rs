@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::{GroupState, ListedGroup};
+use engine::machine::SmallMap;
 use futures::future::BoxFuture;
 use protocol::extension::{Backlog, Pace};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
@@ -107,7 +108,8 @@ struct GroupMemory {
 
 #[derive(Debug, Default)]
 struct TopicMemory {
-    partitions: BTreeMap<PartitionIndex, PartitionMemory>,
+    /// A B-tree would take twice the memory, for every committed offset.
+    partitions: SmallMap<PartitionIndex, PartitionMemory>,
     /// Recent times, each with the lag.
     lags: VecDeque<(i64, i64)>,
     deleted_unread: i64,
@@ -298,13 +300,15 @@ impl TopicMemory {
         let mut backlog = Backlog { has_committed, ..Backlog::default() };
         for (at, start, lag, tail) in &known {
             let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
-            let memory = self.partitions.entry(at.partition).or_insert(PartitionMemory {
+            let unseen = PartitionMemory {
                 progress: (at.next(), at.finished),
                 blocker: at.blocker(),
                 waiting_since: first,
                 counted_to: at.committed,
                 is_in_gap: false,
-            });
+            };
+            self.partitions.insert_if_absent(at.partition, unseen);
+            let memory = self.partitions.get_mut(&at.partition).expect("it was just inserted");
             let lost = memory.update(at, (*start, *lag), first.is_some(), now);
             if lost > 0 {
                 self.deleted_unread += lost;
@@ -321,6 +325,7 @@ impl TopicMemory {
                 backlog.uncommitted_partition = (!at.is_committed).then_some(index);
             }
         }
+        self.partitions.shrink_to_fit();
         backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
         let firsts = known.iter().filter_map(|(.., tail)| tail.first);
         backlog.age_ms = firsts.map(|first| now.saturating_sub(first.timestamp).max(0)).max();

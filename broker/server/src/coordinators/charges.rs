@@ -19,7 +19,7 @@ use tokio::time::sleep;
 
 use super::coordinator_map::CoordinatorMap;
 use crate::Broker;
-use crate::scheduling::{Charge, StoredState, Tenant};
+use crate::scheduling::{StoredCharge, StoredState, Tenant};
 use crate::telemetry::choices::Holding;
 
 /// The error for a request that finds no room. All clients retry it, with a backoff.
@@ -34,7 +34,7 @@ const IDS_PER_TURN: usize = 100;
 #[derive(Debug)]
 pub(super) struct Charges {
     stored: Arc<StoredState>,
-    by_id: Mutex<BTreeMap<Arc<str>, Charge>>,
+    by_id: Mutex<BTreeMap<Arc<str>, StoredCharge>>,
     /// The ids whose charges are estimates.
     unsettled: Mutex<BTreeSet<Arc<str>>>,
     /// True if any charge may be wrong.
@@ -64,31 +64,31 @@ impl Charges {
     }
 
     /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be refused.
-    pub(super) fn grow(&self, id: &str, more: usize, tenant: &Tenant) -> bool {
+    pub(super) fn grow(&self, id: &Arc<str>, more: usize, tenant: &Tenant) -> bool {
         if more == 0 {
             return true;
         }
         let account = self.stored.account(tenant);
         let mut by_id = self.by_id.lock();
         let known = by_id.get(id);
-        let bytes = known.map_or(0, Charge::bytes) + more;
-        let fits = match known.map(Charge::account) {
+        let bytes = known.map_or(0, StoredCharge::bytes) + more;
+        let fits = match known.map(StoredCharge::account) {
             _ if self.stored.is_heir(&account) => true,
             // Inherited state has already taken its room from this tenant.
             Some(payer) if payer.tenant() == tenant || self.stored.is_heir(payer) => {
-                self.stored.admits_growth(&account, HOLDING, more)
+                self.stored.admits_growth(&account, more)
             }
-            _ => self.stored.admits_new(&account, HOLDING, bytes),
+            _ => self.stored.admits_new(&account, bytes),
         };
         if fits {
-            by_id.insert(id.into(), account.charge(HOLDING, bytes));
-            self.unsettled.lock().insert(id.into());
+            by_id.insert(Arc::clone(id), StoredCharge::new(&account, HOLDING, bytes));
+            self.unsettled.lock().insert(Arc::clone(id));
         }
         fits
     }
 
     /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a tenant, the last payer pays.
-    pub(super) fn grow_to(&self, id: &str, bytes: usize, tenant: Option<&Tenant>) -> bool {
+    pub(super) fn grow_to(&self, id: &Arc<str>, bytes: usize, tenant: Option<&Tenant>) -> bool {
         let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.account().clone()));
         let more = bytes.saturating_sub(known.as_ref().map_or(0, |(charged, _)| *charged));
         let payer = tenant.or_else(|| known.as_ref().map(|(_, account)| account.tenant()));
@@ -143,7 +143,7 @@ impl Charges {
     }
 }
 
-/// Keeps the charges true, and reports refusals.
+/// Keeps the charges true.
 pub(super) async fn run(broker: Arc<Broker>) {
     let all = &broker.coordinators;
     // After a panic, the ids that were being measured are forgotten.
@@ -156,6 +156,5 @@ pub(super) async fn run(broker: Arc<Broker>) {
             .charges
             .settle(&all.transactions, |it, id| it.footprint(&TransactionalId::new(id)))
             .await;
-        broker.stored_state.report();
     }
 }

@@ -69,7 +69,7 @@ impl Broker {
         let has_room = |machine: &group::Coordinator, input: &Input| {
             let Input::Request(_, request) = input else { return true };
             let more = machine.growth(request);
-            request.group().is_none_or(|id| groups.charges.grow(id, more, tenant))
+            request.group().is_none_or(|id| groups.charges.grow(id.shared(), more, tenant))
         };
         answer::<A>(groups.call_if(coordinator, |ticket| Input::Request(ticket, request), has_room))
     }

@@ -4,6 +4,7 @@ mod backlogs;
 mod backup;
 mod charges;
 pub(crate) mod commit_hold;
+mod commit_waits;
 mod config_shares;
 pub(crate) mod coordinator_map;
 pub mod groups;
@@ -34,6 +35,7 @@ use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
 use self::commit_hold::CommitGate;
+use self::commit_waits::CommitWaits;
 use self::config_shares::ConfigShares;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
@@ -53,6 +55,7 @@ pub(crate) struct Coordinators {
     /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
+    pub(crate) commit_waits: CommitWaits,
     pub(crate) config_shares: ConfigShares,
     /// Matches the patterns of consumers against the topics.
     pub(crate) pattern_searches: WorkQueue,
@@ -73,6 +76,7 @@ impl Coordinators {
         let (transactions, markers) = Transactions::new(services, transaction_config(config));
         Self {
             groups: Arc::new(groups),
+            commit_waits: CommitWaits::default(),
             transactions: Arc::new(transactions),
             share_states: Arc::new(share_states),
             commit_gate: Arc::default(),

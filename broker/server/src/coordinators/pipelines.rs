@@ -7,10 +7,11 @@ use std::time::Duration;
 use client::health::PipelineFacts;
 use futures::future::join_all;
 use protocol::extension::{DescribePipelines, Pipelines};
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicName};
 use tokio::time::timeout;
 
 use crate::Broker;
+use crate::logs::topic::sets_write_caching;
 
 impl Broker {
     /// Returns the facts of all live brokers that respond within `wait`, regardless of any user's permissions.
@@ -54,7 +55,10 @@ impl Broker {
         let now = self.platform.clock.instant();
         let backlogs = self.coordinators.backlogs.lock().troubled();
         let image = self.image();
+        let are_commits_synced = !sets_write_caching(&image, TopicName::CONSUMER_OFFSETS);
         Pipelines {
+            limits: self.limit_usage(),
+            commit_waits: self.coordinators.commit_waits.limited(now, are_commits_synced),
             refusals: self.access.refusals.list(&image, now),
             topics: self.access.writers.list(&image, now),
             backlogs,

@@ -37,7 +37,7 @@ impl Transactions {
         let has_room = |machine: &txn::Coordinator, input: &Input| {
             let Input::Request(_, request) = input else { return true };
             let more = machine.growth(request);
-            more == 0 || self.charges.grow_to(&id, machine.footprint(&id) + more, tenant)
+            more == 0 || self.charges.grow_to(id.shared(), machine.footprint(&id) + more, tenant)
         };
         answer::<A>(self.call_if(self.of(&id), |ticket| Input::Request(ticket, request), has_room))
     }

@@ -23,13 +23,14 @@ use crate::Broker;
 use crate::access::auth::{Issuer, ListenerAuth, PrincipalCell};
 use crate::access::client_quotas::CONNECTION_DELAY_MAX;
 use crate::api::Dispatcher;
-use crate::logs::descriptors::connections_max;
+use crate::logs::descriptors::file_limit;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
 use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
-use crate::net::permit::{ConnectionCounts, ConnectionLimits, slots_in_memory};
+use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
 use crate::net::tls::ServerTls;
+use crate::scheduling::limit_refusals::LimitRefusals;
 use crate::scheduling::throttle::Throttle;
 use crate::scheduling::{Accounts, FairScheduler};
 use crate::telemetry::Metrics;
@@ -306,6 +307,7 @@ struct SharedResources {
     logins: Arc<Accounts>,
     scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
+    refusals: Arc<LimitRefusals>,
     /// The rate limit for new client connections.
     accept_delay: AcceptDelay,
     is_inter_broker: bool,
@@ -315,19 +317,20 @@ impl SharedResources {
     /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
+        broker.connections.get_or_init(|| Arc::clone(&resources.counts));
+        let refusals = Arc::clone(broker.accounts.refusals());
         let (scheduler, broker) = (Arc::clone(&broker.scheduler), Arc::clone(broker));
         let delay = move |from| {
             let now = broker.platform.clock.instant();
             broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
         };
-        Self { scheduler, accept_delay: Arc::new(delay), ..resources }
+        Self { scheduler, refusals, accept_delay: Arc::new(delay), ..resources }
     }
 
     fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>, memory_bytes: usize) -> Self {
         let config = Arc::clone(settings.load().broker());
         let network = &config.network;
         let current = Arc::clone(settings);
-        let descriptors = connections_max();
         let (overrides, unknown) = network.max_connections_per_ip_overrides.resolve();
         for host in unknown {
             warn!(
@@ -343,8 +346,8 @@ impl SharedResources {
                     .get(&from.to_canonical())
                     .copied()
                     .unwrap_or(network.max_connections_per_ip),
-                descriptors,
-                memory: slots_in_memory(memory_bytes, network.max_connections),
+                files: file_limit(),
+                memory_bytes,
             }
         });
         let limits = Limits {
@@ -364,6 +367,7 @@ impl SharedResources {
             logins,
             scheduler,
             counts,
+            refusals: LimitRefusals::new(Arc::clone(metrics)),
             accept_delay,
             is_inter_broker: false,
         }
@@ -383,6 +387,7 @@ impl SharedResources {
             scheduler: Arc::clone(&self.scheduler),
             is_inter_broker: self.is_inter_broker,
             counts: Arc::clone(&self.counts),
+            refusals: Arc::clone(&self.refusals),
             accept_delay: Arc::clone(&self.accept_delay),
             connections_max: Arc::new(|| None),
             metrics: self.metrics.listeners.of(name),

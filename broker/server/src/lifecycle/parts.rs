@@ -1,6 +1,6 @@
 //! The parts of a broker, before its partitions are open.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use config::{BrokerConfig, Settings};
@@ -23,9 +23,6 @@ use crate::replication::Replication;
 use crate::scheduling::{Accounts, FairScheduler, StoredState, Unpacking};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
-
-/// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
-const RESERVE_BYTES_MIN: usize = 64 << 20;
 
 pub(super) struct Parts {
     pub(super) platform: Platform,
@@ -58,13 +55,6 @@ impl Parts {
         let node_id = config.cluster.node_id;
         let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
         let budget = config.network.client_memory(platform.memory_bytes);
-        if budget > platform.memory_bytes / 2 {
-            tracing::warn!(
-                budget,
-                memory = platform.memory_bytes,
-                "client.memory.max.bytes exceeds half of the memory, so clients can make the broker run out of it; lower it, or remove it"
-            );
-        }
         let accounts = Accounts::new(budget, Arc::clone(&metrics));
         let stored_state = StoredState::new(&accounts);
         let services = logs::Services {
@@ -88,7 +78,7 @@ impl Parts {
             metrics: Arc::clone(&metrics),
             stored_state: Arc::clone(&stored_state),
         };
-        Broker {
+        let broker = Broker {
             node_id,
             cluster_id,
             settings,
@@ -96,7 +86,8 @@ impl Parts {
             accounts,
             stored_state,
             scheduler: FairScheduler::for_runtime(),
-            reserve: Accounts::new(RESERVE_BYTES_MIN.max(budget / 2), Arc::clone(&metrics)),
+            reserve: Accounts::new(budget, Arc::clone(&metrics)),
+            connections: OnceLock::new(),
             peers,
             partitions,
             access: Arc::new(Access::new(config, platform.clock)),
@@ -109,6 +100,8 @@ impl Parts {
             records: RecordResources::new(&platform, Unpacking::new(budget)),
             metrics,
             platform,
-        }
+        };
+        broker.set_budgets(budget);
+        broker
     }
 }

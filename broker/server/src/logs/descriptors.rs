@@ -13,12 +13,8 @@ pub(super) fn unsynced_files_max() -> usize {
     file_limit() / 2
 }
 
-/// Returns the maximum number of connections.
-pub(crate) fn connections_max() -> usize {
-    file_limit() / 2
-}
-
-fn file_limit() -> usize {
+/// Returns the process's limit on open files, which an operator can raise while it runs.
+pub(crate) fn file_limit() -> usize {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX))
 }

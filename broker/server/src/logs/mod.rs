@@ -23,6 +23,7 @@ pub mod hosted;
 mod lookup;
 pub mod notices;
 pub(crate) mod producer_charges;
+mod producer_eviction;
 pub(crate) mod reads;
 pub(crate) mod ready_list;
 mod registry;
@@ -173,6 +174,7 @@ impl Partitions {
         }
         tasks.restarted("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
         tasks.restarted("the reviews of partitions", self, agenda::run_reviews);
+        tasks.restarted("the eviction of producers", self, producer_eviction::run);
         tasks.restarted("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
         damage::scrubber::start(self, tasks);

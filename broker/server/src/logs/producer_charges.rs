@@ -1,22 +1,24 @@
-//! The charges for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires.
+//! The charges for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires
+//! or is [evicted](super::producer_eviction).
 //! The others, which were copied from a leader or loaded from the disk, are inherited.
 //!
 //! A partition accepts any sequence from a producer that it does not know. So after a refusal, the batches that are in flight behind the
 //! refused one must fail too, even if there is room by then. A note for each refused producer would be state that nobody pays for.
 //! Instead, all new producers of the tenant must begin with the sequence 0 for a while.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use engine::machine::Instant;
 use protocol::ids::{ProducerId, Sequence};
 use storage::producer::Producers;
 
-use crate::scheduling::{Charge, StoredState, Tenant};
+use crate::scheduling::{Account, StoredCharge, StoredState, Tenant};
 use crate::telemetry::choices::Holding;
 
 const HOLDING: Holding = Holding::Producers;
 /// The memory of a producer's state, with its entries here and in the log.
-const PRODUCER_BYTES: usize = 256;
+pub(super) const PRODUCER_BYTES: usize = 256;
 /// The time after a lack of room in which batches may still be in flight behind a refused one.
 const IN_FLIGHT_MAX: Duration = Duration::from_secs(30);
 /// The time after which a client has retried a refused batch, or given up.
@@ -27,14 +29,14 @@ const RETRY_MAX: Duration = Duration::from_secs(300);
 pub(crate) struct ProducerCharges {
     /// Sorted by tenant.
     owners: Vec<Owner>,
-    inherited: Option<Charge>,
+    inherited: Option<StoredCharge>,
 }
 
 /// The producers of one tenant.
 #[derive(Debug)]
 struct Owner {
     ids: Vec<ProducerId>,
-    charge: Charge,
+    charge: StoredCharge,
     refusal: Option<Refusal>,
 }
 
@@ -57,7 +59,7 @@ impl ProducerCharges {
         now: Instant,
     ) -> bool {
         let owner = self.owner(stored, tenant);
-        let has_room = stored.admits_new(owner.charge.account(), HOLDING, PRODUCER_BYTES);
+        let has_room = stored.admits_new(owner.charge.account(), PRODUCER_BYTES);
         let earlier = owner.refusal.filter(|it| it.producer == producer && it.sequence < sequence);
         let may_overtake = |refusal: &Refusal| {
             earlier.is_some() || (sequence.get() > 0 && now.since(refusal.at) < IN_FLIGHT_MAX)
@@ -99,8 +101,34 @@ impl ProducerCharges {
         }
         self.owners.retain(|owner| !owner.ids.is_empty() || owner.refusal.is_some());
         self.owners.shrink_to_fit();
+        self.inherit(stored, producers);
+    }
+
+    /// Charges the producers without a tenant, such as those that a follower has just copied.
+    pub(crate) fn inherit(&mut self, stored: &StoredState, producers: &Producers) {
         let bytes = producers.len().saturating_sub(self.owned()) * PRODUCER_BYTES;
-        self.inherited.get_or_insert_with(|| stored.inherit(HOLDING, 0)).resize(bytes);
+        let charge = self.inherited.get_or_insert_with(|| stored.inherit(HOLDING, 0));
+        let has_grown = bytes > charge.bytes();
+        charge.resize(bytes);
+        if has_grown {
+            stored.check_pressure(charge.account());
+        }
+    }
+
+    /// Returns the accounts that pay for producers here.
+    pub(super) fn payers(&self) -> impl Iterator<Item = &Account> {
+        let inherited = self.inherited.iter().filter(|charge| charge.bytes() > 0);
+        self.owners.iter().map(|owner| &owner.charge).chain(inherited).map(StoredCharge::account)
+    }
+
+    /// Returns the producers for which a tenant pays.
+    pub(super) fn paid_by(&self, tenant: &Tenant, producers: &Producers) -> Vec<ProducerId> {
+        if self.inherited.as_ref().is_some_and(|charge| charge.account().tenant() == tenant) {
+            let owned = BTreeSet::from_iter(self.owners.iter().flat_map(|owner| &owner.ids));
+            return producers.iter().map(|(id, _)| id).filter(|id| !owned.contains(id)).collect();
+        }
+        let owner = self.owners.iter().find(|owner| owner.charge.account().tenant() == tenant);
+        owner.map(|owner| owner.ids.clone()).unwrap_or_default()
     }
 
     /// Returns whether a refusal has yet to expire.
@@ -115,7 +143,7 @@ impl ProducerCharges {
     fn owner(&mut self, stored: &StoredState, tenant: &Tenant) -> &mut Owner {
         let found = self.owners.binary_search_by(|it| it.charge.account().tenant().cmp(tenant));
         let index = found.unwrap_or_else(|index| {
-            let charge = stored.account(tenant).charge(HOLDING, size_of::<Owner>());
+            let charge = StoredCharge::new(&stored.account(tenant), HOLDING, size_of::<Owner>());
             self.owners.insert(index, Owner { ids: Vec::new(), charge, refusal: None });
             index
         });

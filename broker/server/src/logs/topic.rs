@@ -10,6 +10,7 @@ use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, TimestampType};
 use protocol::extension::AppendSchemaLog;
 use protocol::ids::{TimestampMs, TopicName, TopicPartition};
+use protocol::system_topics::SystemTopic;
 use storage::log::LogConfig;
 
 use crate::scheduling::Unpacking;
@@ -105,7 +106,8 @@ impl LogSettings {
 pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image) -> LogConfig {
     let LogSettings { common, budget } = LogSettings::of(topic);
     let partitions = image.topic(&id.topic).map_or(1, |known| known.partitions.len().max(1));
-    let budget = budget.filter(|_| !id.topic.is_internal());
+    let system_topic = SystemTopic::named(&id.topic);
+    let budget = budget.filter(|_| system_topic.is_none());
     // A batch must fit into a segment.
     let least = BUDGET_SEGMENT_BYTES_MIN.max(common.max_message_bytes as usize);
     let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
@@ -115,8 +117,11 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
         TopicName::SCHEMAS => AppendSchemaLog::BATCH_BYTES_MAX,
         _ => 0,
     };
-    // The broker itself depends on these topics. `_schemas` always counts, because the brokers may take it over at any time.
-    let is_always_synced = id.topic.is_internal() || *id.topic == *TopicName::SCHEMAS;
+    // The broker itself depends on these topics, so the default for all topics does not apply.
+    // `_schemas` always counts, because the brokers may take it over at any time.
+    let is_always_synced = system_topic.is_some_and(|system_topic| {
+        !system_topic.allows_write_caching() || !sets_write_caching(image, &id.topic)
+    });
     LogConfig {
         segment_bytes: size(share.min(common.segment_bytes as usize).max(own_batch)),
         roll_jitter_ms: jitter(common.roll_jitter_ms, id),
@@ -124,6 +129,13 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
         write_caching: common.write_caching && !is_always_synced,
         ..common
     }
+}
+
+/// Returns whether a topic has `write.caching=true` as its own setting.
+pub(crate) fn sets_write_caching(image: &Image, topic: &str) -> bool {
+    let overrides = image.topic(topic).and_then(|topic| image.configs().of_topic(&topic.name));
+    let value = overrides.and_then(|overrides| overrides.get("write.caching"));
+    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
 fn size(bytes: usize) -> u32 {
@@ -159,10 +171,15 @@ pub(crate) fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Op
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use config::{BrokerConfig, TOPIC_ROWS};
+    use engine::metadata::{ConfigRecord, ConfigResource, TopicRecord};
     use protocol::ErrorCode;
     use protocol::batch::validate::produced;
     use protocol::batch::{BatchBuilder, BatchOptions};
-    use protocol::ids::{Offset, PartitionIndex, TopicName};
+    use protocol::ids::{Offset, PartitionIndex, TopicId, TopicName};
+    use uuid::Uuid;
 
     use super::*;
 
@@ -186,6 +203,43 @@ mod tests {
             assert_eq!(error(32 << 20), Some(ErrorCode::MessageTooLarge));
             assert_eq!(error(128 << 20), None);
         }
+    }
+
+    /// Returns whether an override changes the log of a topic, or `None` if it is refused.
+    fn changes_log(topic: &str, key: &str, value: &str) -> Option<bool> {
+        let broker = BrokerConfig::default();
+        let overrides = BTreeMap::from([(key, value)]);
+        config::alter::check_together(topic, &overrides, &broker).ok()?;
+        let name = TopicName::new(topic).expect("a legal name");
+        let created = TopicRecord { id: TopicId(Uuid::from_u128(7)), name: name.clone() };
+        let resource = ConfigResource::topic(&name);
+        let set = ConfigRecord { resource, key: key.into(), value: Some(value.into()) };
+        let before = Image::default().apply(&[created.into()]);
+        let after = before.apply(&[set.into()]);
+        let id = TopicPartition { topic: name, partition: PartitionIndex(0) };
+        let changed = log_config(&TopicConfig::of(&broker, &overrides), &id, &after);
+        Some(changed != log_config(&TopicConfig::default(), &id, &before))
+    }
+
+    /// `tidy` checks that the broker reads each key at all. `write.caching` was read, and then
+    /// overruled for some topics.
+    #[test]
+    fn a_key_that_changes_a_log_does_so_in_each_system_topic_or_is_refused() {
+        let mut effective_keys = 0;
+        for row in TOPIC_ROWS.iter().map(|inherited| &inherited.row) {
+            for value in ["true", "500000000", "compact", "LogAppendTime"] {
+                if row.accepts(value).is_err() || changes_log("logs", row.key, value) != Some(true)
+                {
+                    continue;
+                }
+                effective_keys += 1;
+                for topic in SystemTopic::ALL.map(SystemTopic::name) {
+                    let outcome = changes_log(topic, row.key, value);
+                    assert_ne!(outcome, Some(false), "{topic} ignores {}={value}", row.key);
+                }
+            }
+        }
+        assert!(effective_keys >= 12, "only {effective_keys} keys have changed a log");
     }
 
     #[test]

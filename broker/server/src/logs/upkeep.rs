@@ -106,18 +106,17 @@ impl Partitions {
             let traffic_expiry = hosted.traffic.expire(now.instant).map(after);
             let Ok(mut partition) = hosted.lock() else { continue };
             let mut log = partition.unnoticed().log_mut();
-            let has_forgotten = log.producers_mut().forget(now.wall, &limits) > 0;
+            let forgotten = log.producers_mut().forget(now.wall, &limits);
             // A log that is still warm returns to the agenda when it is unlocked.
             log.cool();
             // Cooling may have found indexes to save.
-            if has_forgotten || !log.is_flushed() {
+            if !log.is_flushed() {
                 hosted.note_change();
             }
-            let producers = log.producers();
-            let mut charges = hosted.producer_charges.lock();
-            charges.settle(&self.services.stored_state, producers, has_forgotten, now.instant);
-            if !charges.has_refusal() {
-                let expiry = producers.next_expiry(expiration_ms);
+            drop(log);
+            self.settle_producers(hosted, partition.unnoticed(), forgotten);
+            if !hosted.producer_charges.lock().has_refusal() {
+                let expiry = partition.log().producers().next_expiry(expiration_ms);
                 visit.end(expiry.into_iter().chain(traffic_expiry).min());
             }
         }

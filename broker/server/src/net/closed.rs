@@ -40,6 +40,9 @@ pub(crate) enum Closed {
     /// A request was left half sent or a response unread, and other clients needed the connection slot or the memory.
     #[error("the connection has stalled, and connection slots or memory are running out")]
     Stalled,
+    /// It exceeded a limit on connections, and was not one of the admin commands.
+    #[error("a limit on connections is reached")]
+    OverLimit,
     /// The broker is shutting down.
     #[error("the broker is shutting down")]
     Shutdown,
@@ -59,7 +62,7 @@ impl Closed {
             Self::Truncated | Self::Socket(_) => CloseReason::Network,
             Self::Handshake(_) => CloseReason::Handshake,
             Self::Frame(_) => CloseReason::Malformed,
-            Self::Refused(_) => CloseReason::Refused,
+            Self::Refused(_) | Self::OverLimit => CloseReason::Refused,
             Self::Idle => CloseReason::Idle,
             Self::FirstRequestTimeout | Self::AuthenticationTimeout => CloseReason::NoRequest,
             Self::Stalled => CloseReason::Stalled,

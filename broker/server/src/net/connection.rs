@@ -14,7 +14,8 @@
 //! - A response that may be far larger than its request is kept only if the tenant has room for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
-//!   If it is large and its tenant's other responses have taken all room, the connection is closed instead.
+//!   If it is large, has no permit, and its tenant's other responses had taken all room before, the connection is closed instead.
+//! - A connection beyond a limit on connections serves only the admin commands of `sapwood`.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share session holds locks. A connection
 //!   without a first request, or with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that
 //!   holds memory beyond its tenant's room.
@@ -35,7 +36,7 @@ use tokio::time::{Instant, Sleep};
 
 use super::arrival::{Arrival, BYTES_PER_SECOND_MIN};
 pub(crate) use super::closed::Closed;
-use super::holdings::{ALLOWANCE, Holdings};
+use super::holdings::{ALLOWANCE, Holdings, SMALL_ALLOWANCE};
 use super::in_flight::InFlight;
 pub(crate) use super::limits::Limits;
 use super::outbox::Outbox;
@@ -124,14 +125,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     ) -> Self {
         let now = Instant::now();
         let due = now + limits.first_request;
-        let frames = FrameDecoder::new(limits.frames(requests.is_authenticated()));
+        let allowance = if permit.has_full_allowance() { ALLOWANCE } else { SMALL_ALLOWANCE };
+        let frame_limits = limits.frames(requests.is_authenticated());
+        let frames = FrameDecoder::with_first_room(frame_limits, SMALL_BUFFER.min(allowance));
         Self {
             stream,
             requests,
             limits,
             frames,
             permit,
-            memory: Holdings::new(logins),
+            memory: Holdings::new(logins, allowance),
             buffer_bytes: 0,
             arrival: None,
             is_paused: false,
@@ -321,6 +324,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 None => {
                     self.in_flight.pop_front();
                     self.deliver(complete);
+                    if let Some(permit) = self.requests.take_overcommit() {
+                        self.outbox.hold(permit);
+                    }
                     self.pause();
                 }
             }
@@ -332,7 +338,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn deliver(&mut self, response: Vec<Bytes>) {
         if let Some((request, cost)) = self.query.finish() {
             let size = response.iter().map(Bytes::len).sum::<usize>();
-            let fits = size <= ALLOWANCE
+            let fits = size <= self.memory.allowance()
                 || self.memory.is_overdrawn()
                 || self.memory.try_grow(self.buffer_bytes + size, &*self.requests);
             if !fits {
@@ -355,9 +361,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if self.delayed.is_some() || !self.poll_buffer(cx) {
             return Poll::Pending;
         }
-        // Bytes beyond the end of this request may have to be moved within the buffer.
-        let end = self.frames.announced().map_or(usize::MAX, |len| len + SMALL_BUFFER);
-        let len_max = end.saturating_sub(self.frames.buffered()).max(SMALL_BUFFER);
+        let len_max = self.read_len_max();
         let read = pin!(self.stream.read_buf(&mut self.frames.space().limit(len_max))).poll(cx);
         match read {
             Poll::Ready(Ok(0)) if self.frames.buffered() == 0 => Poll::Ready(Err(Closed::ByPeer)),
@@ -393,6 +397,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 return Ok(any);
             };
+            if let Some(reservation) = self.permit.reservation()
+                && !reservation.serves(&request)
+            {
+                return Err(Closed::OverLimit);
+            }
             if self.arrival.take().is_some() {
                 self.end_arrival(cost);
             }
@@ -407,6 +416,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             let is_first_login =
                 !self.requests.is_authenticated() && self.requests.account().is_none();
             let query = (growth != Growth::Bounded).then(|| request.clone());
+            // The guess for a small request gives way to the cost that its handler has measured.
+            let is_guess = query.is_none() && request.len() <= SMALL_REQUEST;
+            let cost = if is_guess { request.len() } else { cost };
             let response = self.requests.dispatch(request);
             let cost = cost.max(self.requests.take_cost());
             self.active_at = Instant::now();
@@ -455,7 +467,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.frames.shrink();
         }
         let is_small = request.len() <= SMALL_REQUEST;
-        let cost = if is_small { request.len() } else { cost::of_frame(&request) };
+        let cost = if is_small { cost::of_small_frame(&request) } else { cost::of_frame(&request) };
         Ok(Some((request, cost)))
     }
 

@@ -14,20 +14,20 @@ use crate::telemetry::choices::Holding;
 /// The bytes of requests, and of responses, that a connection may hold without a charge.
 pub(super) const ALLOWANCE: usize = 64 << 10;
 
-/// The allowance for responses that are still unsent at a review.
-const LINGERING_ALLOWANCE: usize = 4 << 10;
+/// The allowance of a connection that has found no full one left, and for responses that are still
+/// unsent at a review.
+pub(super) const SMALL_ALLOWANCE: usize = 4 << 10;
 
 /// A fetch for a tenant without room stays below this size, unless its first batch is larger.
 const LARGE_RESPONSE: usize = 256 << 10;
-
-/// Charges are multiples of this, so that small requests rarely change the counters that all connections share.
-const STEP: usize = 32 << 10;
 
 /// The charges of a connection.
 #[derive(Debug)]
 pub(super) struct Holdings {
     /// Pays until the client has logged in.
     logins: Account,
+    /// The bytes of requests, and of responses, that need no charge.
+    allowance: usize,
     requests: Option<Charge>,
     responses: Option<Charge>,
     /// True while `requests` waits for room.
@@ -36,21 +36,30 @@ pub(super) struct Holdings {
     overdrawn_at: Option<Instant>,
     /// True from a review until the responses have been sent.
     is_lingering: bool,
-    /// The time since which the unsent responses exceed [`LARGE_RESPONSE`].
-    large_since: Option<Instant>,
+    /// True while the unsent responses exceed [`LARGE_RESPONSE`].
+    is_large: bool,
+    /// The time at which they became so large, if the tenant's other responses had all room then.
+    surplus_since: Option<Instant>,
 }
 
 impl Holdings {
-    pub(super) fn new(logins: Account) -> Self {
+    pub(super) fn new(logins: Account, allowance: usize) -> Self {
         Self {
             logins,
+            allowance,
             requests: None,
             responses: None,
             is_queued: false,
             overdrawn_at: None,
             is_lingering: false,
-            large_since: None,
+            is_large: false,
+            surplus_since: None,
         }
+    }
+
+    /// Returns the bytes of requests, and of responses, that need no charge.
+    pub(super) fn allowance(&self) -> usize {
+        self.allowance
     }
 
     /// Returns the account that pays.
@@ -70,7 +79,7 @@ impl Holdings {
 
     /// Charges this total for requests, if the tenant has room for it now.
     pub(super) fn try_grow(&mut self, bytes: usize, payer: &dyn RequestHandler) -> bool {
-        let bytes = charged(bytes);
+        let bytes = charged(bytes, self.allowance);
         if bytes == 0 {
             return true;
         }
@@ -91,7 +100,7 @@ impl Holdings {
         payer: &dyn RequestHandler,
         cx: &mut Context<'_>,
     ) -> bool {
-        let bytes = charged(bytes);
+        let bytes = charged(bytes, self.allowance);
         if bytes == 0 && !self.is_queued {
             return true;
         }
@@ -107,27 +116,34 @@ impl Holdings {
     /// Makes the charges equal to the memory that exists, even without room.
     #[inline]
     pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
-        if requests.max(responses) > ALLOWANCE || self.is_held() || self.is_lingering {
+        if requests.max(responses) > self.allowance || self.is_held() || self.is_lingering {
             self.resize(requests, responses, payer);
         }
     }
 
     fn resize(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
-        self.is_lingering &= responses > LINGERING_ALLOWANCE;
-        self.large_since =
-            (responses > LARGE_RESPONSE).then(|| self.large_since.unwrap_or_else(Instant::now));
-        let unsent =
-            if self.is_lingering { charged(responses).max(responses) } else { charged(responses) };
+        self.is_lingering &= responses > SMALL_ALLOWANCE;
+        let mut unsent = charged(responses, self.allowance);
+        if self.is_lingering {
+            unsent = unsent.max(responses);
+        }
         let set = |charge: &mut Option<Charge>, holding, bytes: usize| match bytes {
             0 => *charge = None,
             bytes => open(charge, holding, payer, &self.logins).resize(bytes),
         };
         // An overdraft lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
-        let is_owing = responses > ALLOWANCE && self.is_overdrawn();
+        let is_owing = responses > self.allowance && self.is_overdrawn();
         if !self.is_queued && !is_owing {
-            set(&mut self.requests, Holding::Requests, charged(requests));
+            set(&mut self.requests, Holding::Requests, charged(requests, self.allowance));
         }
         set(&mut self.responses, Holding::Responses, unsent);
+        // A response that had room when it was built keeps it, whatever the others do later.
+        let is_large = responses > LARGE_RESPONSE;
+        if is_large != self.is_large {
+            let is_surplus = is_large && self.responses.as_ref().is_some_and(Charge::is_surplus);
+            self.surplus_since = is_surplus.then(Instant::now);
+            self.is_large = is_large;
+        }
     }
 
     /// Charges the present responses in full from now on. The allowance is only for those that pass within a moment.
@@ -144,7 +160,7 @@ impl Holdings {
 
     /// Drops the charges, so that the next ones go to the account of a client that has just logged in.
     pub(super) fn change_payer(&mut self) {
-        *self = Self::new(self.logins.clone());
+        *self = Self::new(self.logins.clone(), self.allowance);
     }
 
     /// Counts a pause for lack of room.
@@ -179,10 +195,10 @@ impl Holdings {
         self.requests.as_ref().is_some_and(Charge::blocks_other_tenants)
     }
 
-    /// Returns the time since which the connection holds a large response, if the others of its tenant have used up all room. A first
-    /// batch or a JoinGroup can cause that.
+    /// Returns the time since which the connection holds a large response, if the others of its tenant had used up all room before. A
+    /// JoinGroup can cause that.
     pub(super) fn surplus_response_since(&self) -> Option<Instant> {
-        self.large_since.filter(|_| self.responses.as_ref().is_some_and(Charge::is_surplus))
+        self.surplus_since.filter(|_| self.responses.as_ref().is_some_and(Charge::is_surplus))
     }
 
     /// Returns whether the connection holds responses beyond its tenant's room.
@@ -191,8 +207,9 @@ impl Holdings {
     }
 }
 
-fn charged(bytes: usize) -> usize {
-    if bytes <= ALLOWANCE { 0 } else { bytes.next_multiple_of(STEP) }
+/// Charges are rounded up, so that small requests rarely change the counters that all connections share.
+fn charged(bytes: usize, allowance: usize) -> usize {
+    if bytes <= allowance { 0 } else { bytes.next_multiple_of(allowance / 2) }
 }
 
 fn is_excessive(charge: &Charge) -> bool {

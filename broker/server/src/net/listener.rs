@@ -7,19 +7,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use platform::watch;
+use protocol::extension::Limit;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tracing::{debug, info, warn};
 
+use super::admin_reserve::PROBATION;
 use super::connection::{Closed, Connection, Limits, RequestHandler};
-use super::permit::ConnectionCounts;
+use super::permit::{ConnectionCounts, ConnectionPermit, TLS_SLOTS};
 use super::tls::ServerTls;
 use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::ClientConnection;
+use crate::scheduling::limit_refusals::{LimitRefusals, Usage};
 use crate::scheduling::{Accounts, FairScheduler, Tenant};
+use crate::telemetry::ListenerMetrics;
 use crate::telemetry::choices::RefuseReason;
-use crate::telemetry::{Choice, ListenerMetrics};
 
 /// The pause after a failed accept (no descriptors left): retrying at once would only spin.
 pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -47,6 +50,7 @@ pub(crate) struct Shared {
     /// True for the inter-broker listener, if clients have another one.
     pub(crate) is_inter_broker: bool,
     pub(crate) counts: Arc<ConnectionCounts>,
+    pub(crate) refusals: Arc<LimitRefusals>,
     pub(crate) accept_delay: AcceptDelay,
     /// Returns the listener's own `max.connections`, which can change at run time.
     pub(crate) connections_max: Arc<dyn Fn() -> Option<usize> + Send + Sync>,
@@ -146,21 +150,18 @@ pub(crate) fn spawn_connection<S>(
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let delay = match (shared.connections_max)() {
-        Some(most) if connections.count() >= most => Err(RefuseReason::Total),
-        _ => (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate),
-    };
-    let enter = || match shared.is_inter_broker {
-        true => shared.counts.enter_inter_broker(address.ip()),
-        false => shared.counts.enter(address.ip()),
-    };
-    let entered = delay.and_then(|delay| Ok((delay, enter()?)));
-    let (delay, permit) = match entered {
-        Ok(entered) => entered,
-        Err(reason) => {
-            shared.metrics.connections_refused.of(reason).increment();
-            debug!(%address, reason = reason.text(), "connection refused: limit reached");
-            return;
+    let mut limits = shared.limits;
+    let mut exceeded = None;
+    let (delay, permit) = match admit(address.ip(), shared, connections) {
+        Ok(admitted) => admitted,
+        Err(usage) => {
+            // A limit on the rate saves the work of handshakes, which the reserve would do.
+            if usage.limit == Limit::ConnectionRate && !address.ip().is_loopback() {
+                return record_refusal(usage, &shared.metrics, &shared.refusals);
+            }
+            limits.first_request = limits.first_request.min(PROBATION);
+            exceeded = Some(Box::new((usage, Arc::clone(&shared.refusals))));
+            (Duration::ZERO, shared.counts.enter_reserve(address.ip()))
         }
     };
     let peer = ClientConnection::new(address, Arc::clone(&shared.listener), tls_principal);
@@ -173,13 +174,14 @@ pub(crate) fn spawn_connection<S>(
     let metrics = Arc::clone(&shared.metrics);
     let logins = shared.logins.of(&Tenant::Address(address.ip()));
     metrics.connections_accepted.increment();
-    let (limits, mut shutdown) = (shared.limits, shared.shutdown.clone());
+    let mut shutdown = shared.shutdown.clone();
     let token = connections.token();
     tokio::spawn(async move {
         let open = metrics.connections.hold();
         if !delay.is_zero() {
             drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
         }
+        let reservation = permit.reservation().cloned();
         let connection = Connection::new(
             stream,
             requests,
@@ -189,12 +191,58 @@ pub(crate) fn spawn_connection<S>(
             Arc::clone(&metrics),
             shutdown,
         );
-        let closed = scheduler.serve(origin, pin!(connection.serve())).await;
+        let closed = {
+            let serving = pin!(connection.serve());
+            let served = scheduler.serve(origin, serving);
+            match reservation {
+                None => served.await,
+                Some(reservation) => tokio::select! {
+                    biased;
+                    () = reservation.evicted() => Closed::OverLimit,
+                    closed = served => closed,
+                },
+            }
+        };
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
         report(address, &closed);
+        let has_failed_probation = matches!(
+            closed,
+            Closed::OverLimit | Closed::FirstRequestTimeout | Closed::AuthenticationTimeout
+        );
+        if has_failed_probation && let Some(exceeded) = exceeded {
+            let (usage, refusals) = *exceeded;
+            record_refusal(usage, &metrics, &refusals);
+        }
         drop(token);
     });
+}
+
+/// Returns the delay and the permit of a new connection, or the limit that it exceeds.
+fn admit(
+    ip: IpAddr,
+    shared: &Shared,
+    connections: &Connections,
+) -> Result<(Duration, ConnectionPermit), Usage> {
+    let exceeded =
+        |limit, max| Usage { limit, tenant: Tenant::Address(ip), used: max, max, setting: max };
+    if let Some(max) = (shared.connections_max)().filter(|max| connections.count() >= *max) {
+        return Err(exceeded(Limit::ListenerConnections, max));
+    }
+    let delay = (shared.accept_delay)(ip).ok_or_else(|| exceeded(Limit::ConnectionRate, 0))?;
+    let slots = if shared.tls.is_some() { TLS_SLOTS } else { 1 };
+    Ok((delay, shared.counts.enter(ip, slots, shared.is_inter_broker)?))
+}
+
+fn record_refusal(usage: Usage, metrics: &ListenerMetrics, refusals: &LimitRefusals) {
+    let reason = match usage.limit {
+        Limit::ConnectionsPerIp => RefuseReason::Address,
+        Limit::ConnectionRate => RefuseReason::Rate,
+        Limit::FileDescriptors => RefuseReason::Descriptors,
+        _ => RefuseReason::Total,
+    };
+    metrics.connections_refused.of(reason).increment();
+    refusals.record(usage);
 }
 
 fn report(address: SocketAddr, closed: &Closed) {

@@ -5,6 +5,7 @@
 //! unsent responses, `holdings` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
 //! `arrival` times a large request.
 
+mod admin_reserve;
 mod arrival;
 mod closed;
 pub(crate) mod connection;

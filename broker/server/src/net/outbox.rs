@@ -8,6 +8,8 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes};
 use tokio::io::AsyncWrite;
 
+use crate::scheduling::OvercommitPermit;
+
 /// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
 const SLICES_PER_WRITE: usize = 32;
 
@@ -23,6 +25,8 @@ pub(super) struct Outbox {
     detached: usize,
     /// True if the stream may still buffer some of the written bytes, as TLS does.
     is_held: bool,
+    /// The permits of responses beyond the room, each with the bytes up to the end of its response.
+    permits: Vec<(usize, OvercommitPermit)>,
 }
 
 impl Outbox {
@@ -31,6 +35,18 @@ impl Outbox {
             self.bytes += chunk.len();
             self.chunks.push_back(chunk);
         }
+    }
+
+    /// Keeps a permit until everything that has been pushed is sent.
+    pub(super) fn hold(&mut self, permit: OvercommitPermit) {
+        if self.bytes > 0 {
+            self.permits.push((self.bytes, permit));
+        }
+    }
+
+    /// Returns the permits of the unsent responses.
+    pub(super) fn permits(&self) -> impl Iterator<Item = &OvercommitPermit> {
+        self.permits.iter().map(|(_, permit)| permit)
     }
 
     /// Returns the number of bytes that have not been sent yet.
@@ -86,6 +102,10 @@ impl Outbox {
 
     fn advance(&mut self, mut written: usize) {
         self.bytes -= written;
+        self.permits.retain_mut(|(unsent, _)| {
+            *unsent = unsent.saturating_sub(written);
+            *unsent > 0
+        });
         while let Some(front) = self.chunks.front_mut() {
             if written < front.len() {
                 front.advance(written);

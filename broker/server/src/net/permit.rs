@@ -1,12 +1,29 @@
 //! A permit: allows one connection to be open. Permits are counted across all listeners.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use protocol::extension::Limit;
 
-use crate::telemetry::choices::RefuseReason;
+use super::admin_reserve::{RESERVE_PER_IP_MAX, Reservation, Reserve};
+use crate::scheduling::Tenant;
+use crate::scheduling::limit_refusals::Usage;
+
+/// The memory of a slot: what a connection with a small allowance can hold without a charge, with
+/// its socket in the kernel.
+const SLOT_BYTES: usize = 40 << 10;
+
+/// The slots of a connection with TLS, which can fill the buffers of its session.
+pub(super) const TLS_SLOTS: usize = 3;
+
+/// The memory that a connection with a full allowance can hold without a charge.
+const FULL_ALLOWANCE_BYTES: usize = 192 << 10;
+
+/// The share of a limit from which the operator is warned, in percent.
+const WARNING_PERCENT: usize = 80;
 
 /// The limits on the number of connections.
 #[derive(Clone, Copy, Debug)]
@@ -15,19 +32,29 @@ pub(crate) struct ConnectionLimits {
     pub(crate) total: usize,
     /// `max.connections.per.ip`, or the override for the address in question.
     pub(crate) per_ip: usize,
-    /// The number of file descriptors available for connections, excluding those reserved for the logs.
-    pub(crate) descriptors: usize,
-    /// The number of connections that the memory allows: see [`slots_in_memory`].
-    pub(crate) memory: usize,
+    /// The process's limit on open files.
+    pub(crate) files: usize,
+    /// The memory of the machine or container, in bytes.
+    pub(crate) memory_bytes: usize,
 }
 
-/// The memory that a connection can hold without a charge: its allowances, its small buffer, and the buffers of TLS.
-const CONNECTION_BYTES: usize = 192 << 10;
+impl ConnectionLimits {
+    /// Returns the number of slots that fit into the memory. An operator who sets
+    /// `max.connections` overrides that.
+    fn slots(&self) -> usize {
+        let is_set = self.total < i32::MAX as usize;
+        if is_set { usize::MAX } else { self.memory_bytes / SLOT_BYTES }
+    }
 
-/// Returns the number of connections that fit into this much memory. An operator who sets `max.connections` overrides that.
-pub(crate) fn slots_in_memory(memory_bytes: usize, max_connections: usize) -> usize {
-    let is_set = max_connections < i32::MAX as usize;
-    if is_set { usize::MAX } else { memory_bytes / CONNECTION_BYTES }
+    /// Returns the number of connections that leaves file descriptors for the reserve and the logs.
+    fn descriptors(&self) -> usize {
+        (self.files - self.files / 16).saturating_sub(RESERVE_PER_IP_MAX)
+    }
+
+    /// Returns the number of full allowances, which take an eighth of the memory.
+    fn full_allowances(&self) -> usize {
+        self.memory_bytes / 8 / FULL_ALLOWANCE_BYTES
+    }
 }
 
 /// The open connections.
@@ -39,8 +66,27 @@ pub(crate) struct ConnectionCounts {
 
 #[derive(Debug, Default)]
 struct Counts {
+    ordinary: ByAddress,
+    reserve: Reserve,
+    /// The slots of the ordinary connections.
+    slots: usize,
+    full_allowances: usize,
+}
+
+#[derive(Debug, Default)]
+struct ByAddress {
     total: usize,
     by_ip: BTreeMap<IpAddr, usize>,
+}
+
+/// Held by a connection for as long as it is open.
+pub(crate) struct ConnectionPermit {
+    counts: Arc<ConnectionCounts>,
+    ip: IpAddr,
+    /// The slots that it takes; 0 in the reserve.
+    slots: usize,
+    reservation: Option<Arc<Reservation>>,
+    has_full_allowance: bool,
 }
 
 impl ConnectionCounts {
@@ -50,72 +96,157 @@ impl ConnectionCounts {
         Arc::new(Self { limits: Box::new(limits), counts: Mutex::default() })
     }
 
-    /// Admits a connection from `ip`, or returns the limit that it would exceed.
-    pub(super) fn enter(self: &Arc<Self>, ip: IpAddr) -> Result<ConnectionPermit, RefuseReason> {
-        self.enter_within((self.limits)(ip), ip)
-    }
-
-    /// Like [`Self::enter`], but with an eighth more slots, which the clients of other listeners cannot take.
-    pub(super) fn enter_inter_broker(
+    /// Admits a connection that takes this many slots, or returns the limit that it would exceed.
+    /// The inter-broker listener has an eighth more, which the clients of others cannot take.
+    pub(super) fn enter(
         self: &Arc<Self>,
         ip: IpAddr,
-    ) -> Result<ConnectionPermit, RefuseReason> {
+        slots: usize,
+        is_inter_broker: bool,
+    ) -> Result<ConnectionPermit, Usage> {
+        assert!(slots > 0, "only the reserve takes no slots");
         let limits = (self.limits)(ip);
-        let [total, memory] =
-            [limits.total, limits.memory].map(|it| it.saturating_add(it.div_ceil(8)));
-        self.enter_within(ConnectionLimits { total, memory, ..limits }, ip)
+        let raised = |max: usize| {
+            if is_inter_broker { max.saturating_add(max.div_ceil(8)) } else { max }
+        };
+        let slots_max = raised(limits.slots());
+        let mut counts = self.counts.lock();
+        let from_ip = counts.ordinary.of(ip);
+        // The last slots are for the addresses that have few.
+        let lacks_slots = counts.slots + slots > slots_max
+            || (is_scarce(counts.slots, slots_max) && from_ip * slots >= slots_max - counts.slots);
+        if lacks_slots || counts.ordinary.total >= raised(limits.total) {
+            let mut usage = counts.of_total(&limits, ip);
+            usage.max = usage.max.min(usage.used);
+            return Err(usage);
+        }
+        // One address cannot take the last descriptors either.
+        let kept = if from_ip > limits.descriptors() / 2 { limits.descriptors() / 64 } else { 0 };
+        if counts.ordinary.total + kept >= limits.descriptors() && !is_inter_broker {
+            return Err(counts.of_descriptors(&limits, ip));
+        }
+        if from_ip >= limits.per_ip {
+            return Err(counts.of_address(&limits, ip));
+        }
+        let has_full_allowance = counts.full_allowances < limits.full_allowances();
+        counts.ordinary.add(ip);
+        counts.slots += slots;
+        counts.full_allowances += usize::from(has_full_allowance);
+        let counts = Arc::clone(self);
+        Ok(ConnectionPermit { counts, ip, slots, reservation: None, has_full_allowance })
     }
 
-    fn enter_within(
-        self: &Arc<Self>,
-        limits: ConnectionLimits,
-        ip: IpAddr,
-    ) -> Result<ConnectionPermit, RefuseReason> {
-        let mut counts = self.counts.lock();
-        if counts.total >= limits.total.min(limits.memory) {
-            return Err(RefuseReason::Total);
-        }
-        // The last slots are for the addresses that have few.
-        let is_large = |held: &usize| *held >= limits.memory - counts.total;
-        if is_scarce(counts.total, limits.memory) && counts.by_ip.get(&ip).is_some_and(is_large) {
-            return Err(RefuseReason::Address);
-        }
-        let from_ip = counts.by_ip.entry(ip).or_default();
-        if *from_ip >= limits.per_ip {
-            return Err(RefuseReason::Address);
-        }
-        *from_ip += 1;
-        counts.total += 1;
-        Ok(ConnectionPermit { counts: Arc::clone(self), ip })
+    /// Admits a connection to the reserve.
+    pub(super) fn enter_reserve(self: &Arc<Self>, ip: IpAddr) -> ConnectionPermit {
+        let reservation = Some(self.counts.lock().reserve.add(ip));
+        let counts = Arc::clone(self);
+        ConnectionPermit { counts, ip, slots: 0, reservation, has_full_allowance: false }
+    }
+
+    /// Returns the limits of which most is used, each with the address that has the most.
+    pub(crate) fn near_limit(&self) -> Vec<Usage> {
+        let counts = self.counts.lock();
+        let largest = counts.ordinary.by_ip.iter().max_by_key(|(_, count)| **count);
+        let Some((&ip, _)) = largest else { return Vec::new() };
+        let limits = (self.limits)(ip);
+        let mut near = vec![
+            counts.of_total(&limits, ip),
+            counts.of_descriptors(&limits, ip),
+            counts.of_address(&limits, ip),
+        ];
+        near.retain(|usage| usage.reaches(WARNING_PERCENT));
+        near
     }
 }
 
-/// Held by a connection for as long as it is open.
-pub(crate) struct ConnectionPermit {
-    counts: Arc<ConnectionCounts>,
-    ip: IpAddr,
+impl fmt::Debug for ConnectionCounts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConnectionCounts").finish_non_exhaustive()
+    }
+}
+
+impl Counts {
+    fn of_total(&self, limits: &ConnectionLimits, ip: IpAddr) -> Usage {
+        let used = self.ordinary.total;
+        // Further connections are assumed to take as many slots as the present ones.
+        let in_memory = limits.slots().saturating_mul(used.max(1)) / self.slots.max(1);
+        let max = limits.total.min(in_memory);
+        Usage { limit: Limit::Connections, tenant: Tenant::Address(ip), used, max, setting: max }
+    }
+
+    fn of_descriptors(&self, limits: &ConnectionLimits, ip: IpAddr) -> Usage {
+        Usage {
+            limit: Limit::FileDescriptors,
+            tenant: Tenant::Address(ip),
+            used: self.ordinary.total,
+            max: limits.descriptors(),
+            setting: limits.files,
+        }
+    }
+
+    fn of_address(&self, limits: &ConnectionLimits, ip: IpAddr) -> Usage {
+        Usage {
+            limit: Limit::ConnectionsPerIp,
+            tenant: Tenant::Address(ip),
+            used: self.ordinary.of(ip),
+            max: limits.per_ip,
+            setting: limits.per_ip,
+        }
+    }
+}
+
+impl ByAddress {
+    fn of(&self, ip: IpAddr) -> usize {
+        self.by_ip.get(&ip).copied().unwrap_or(0)
+    }
+
+    fn add(&mut self, ip: IpAddr) {
+        self.total += 1;
+        *self.by_ip.entry(ip).or_default() += 1;
+    }
+
+    fn remove(&mut self, ip: IpAddr) {
+        self.total -= 1;
+        let from_ip = self.by_ip.get_mut(&ip).expect("its permit has counted the address");
+        *from_ip -= 1;
+        if *from_ip == 0 {
+            self.by_ip.remove(&ip);
+        }
+    }
 }
 
 impl ConnectionPermit {
+    /// Returns its place in the reserve, if the connection exceeds a limit.
+    pub(super) fn reservation(&self) -> Option<&Arc<Reservation>> {
+        self.reservation.as_ref()
+    }
+
+    /// Returns whether the connection may hold more than a few kilobytes without a charge.
+    pub(super) fn has_full_allowance(&self) -> bool {
+        self.has_full_allowance
+    }
+
     /// Returns whether connection slots are scarce, in total or for the same address.
     pub(super) fn is_contended(&self) -> bool {
         let limits = (self.counts.limits)(self.ip);
         let counts = self.counts.counts.lock();
-        let from_ip = counts.by_ip.get(&self.ip).copied().unwrap_or_default();
-        is_scarce(counts.total, limits.total.min(limits.descriptors).min(limits.memory))
-            || is_scarce(from_ip, limits.per_ip)
+        // The logs may need half of the file descriptors.
+        self.reservation.is_some()
+            || is_scarce(counts.ordinary.total, limits.total.min(limits.files / 2))
+            || is_scarce(counts.slots, limits.slots())
+            || is_scarce(counts.ordinary.of(self.ip), limits.per_ip)
     }
 }
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut counts = self.counts.counts.lock();
-        counts.total -= 1;
-        if let Some(from_ip) = counts.by_ip.get_mut(&self.ip) {
-            *from_ip -= 1;
-            if *from_ip == 0 {
-                counts.by_ip.remove(&self.ip);
-            }
+        if let Some(reservation) = &self.reservation {
+            counts.reserve.remove(reservation);
+        } else {
+            counts.ordinary.remove(self.ip);
+            counts.slots -= self.slots;
+            counts.full_allowances -= usize::from(self.has_full_allowance);
         }
     }
 }
@@ -134,49 +265,60 @@ mod tests {
     const HOME: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     fn counts(total: usize, per_ip: usize) -> Arc<ConnectionCounts> {
+        let memory_bytes = 80 * SLOT_BYTES;
         ConnectionCounts::new(move |_| ConnectionLimits {
             total,
             per_ip,
-            descriptors: 1000,
-            memory: 80,
+            files: 2000,
+            memory_bytes,
         })
+    }
+
+    fn enter(counts: &Arc<ConnectionCounts>, ip: IpAddr) -> Result<ConnectionPermit, Limit> {
+        counts.enter(ip, 1, false).map_err(|usage| usage.limit)
+    }
+
+    fn remote(number: u8) -> IpAddr {
+        Ipv4Addr::new(10, 0, 0, number).into()
     }
 
     #[test]
     fn memory_limits_the_connections_and_one_address_cannot_take_the_last() {
         let counts = counts(usize::MAX, usize::MAX);
-        let first = Vec::from_iter(std::iter::from_fn(|| counts.enter(HOME).ok()));
+        let first = Vec::from_iter(std::iter::from_fn(|| enter(&counts, HOME).ok()));
         assert_eq!(first.len(), 71);
-        let others = (0..20).filter_map(|it| counts.enter(Ipv4Addr::new(10, 0, 0, it).into()).ok());
-        let others: Vec<_> = others.collect();
+        assert_eq!(first.iter().filter(|permit| permit.has_full_allowance()).count(), 2);
+        let others = Vec::from_iter((0..20).filter_map(|it| enter(&counts, remote(it)).ok()));
         assert_eq!(others.len(), 9);
         assert!(others[0].is_contended());
     }
 
     #[test]
-    fn two_gigabytes_have_slots_for_eight_thousand_connections() {
-        assert!(!is_scarce(8_000, slots_in_memory(1_900_000_000, i32::MAX as usize)));
-        assert_eq!(slots_in_memory(1 << 20, 50_000), usize::MAX);
+    fn half_a_gigabyte_has_slots_for_ten_thousand_connections() {
+        let total = i32::MAX as usize;
+        let limits =
+            ConnectionLimits { total, per_ip: total, files: 11_000, memory_bytes: 512_000_000 };
+        assert!(!is_scarce(10_000, limits.slots()) && limits.descriptors() > 10_200);
+        assert_eq!(ConnectionLimits { total: 50_000, ..limits }.slots(), usize::MAX);
     }
 
     #[test]
     fn a_dropped_permit_frees_its_slot() {
         let counts = counts(2, 1);
-        let first = counts.enter(HOME).ok();
-        assert_eq!(counts.enter(HOME).err(), Some(RefuseReason::Address));
-        let other = counts.enter(Ipv4Addr::new(10, 0, 0, 1).into()).ok();
-        let third = Ipv4Addr::new(10, 0, 0, 2).into();
-        assert_eq!(counts.enter(third).err(), Some(RefuseReason::Total));
+        let first = enter(&counts, HOME).ok();
+        assert_eq!(enter(&counts, HOME).err(), Some(Limit::ConnectionsPerIp));
+        let other = enter(&counts, remote(1)).ok();
+        assert_eq!(enter(&counts, remote(2)).err(), Some(Limit::Connections));
         drop((first, other));
-        assert!(counts.enter(HOME).is_ok());
+        assert!(enter(&counts, HOME).is_ok());
     }
 
     #[test]
     fn slots_run_out_when_less_than_an_eighth_is_left() {
         let counts = counts(16, usize::MAX);
-        let permits: Vec<_> = (0..14).map(|_| counts.enter(HOME).expect("a free slot")).collect();
+        let permits: Vec<_> = (0..14).map(|_| enter(&counts, HOME).expect("a free slot")).collect();
         assert!(!permits[0].is_contended());
-        let _one_more = counts.enter(HOME).expect("a free slot");
+        let _one_more = enter(&counts, HOME).expect("a free slot");
         assert!(permits[0].is_contended());
     }
 }

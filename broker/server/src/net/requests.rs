@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::api::cost::Growth;
 use crate::api::{ClientConnection, Dispatcher, RawResponse};
-use crate::scheduling::Account;
+use crate::scheduling::{Account, OvercommitPermit};
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
@@ -31,6 +31,11 @@ pub(crate) trait RequestHandler {
     /// Returns the memory in bytes that the last request holds until its response is complete.
     fn take_cost(&mut self) -> usize {
         0
+    }
+
+    /// Returns the permit of the waiting response that has just completed, if it needs one.
+    fn take_overcommit(&mut self) -> Option<OvercommitPermit> {
+        None
     }
 
     /// Returns how long to pause reading because the client has exceeded a quota.
@@ -63,6 +68,10 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
 
     fn take_cost(&mut self) -> usize {
         std::mem::take(&mut self.1.request_cost)
+    }
+
+    fn take_overcommit(&mut self) -> Option<OvercommitPermit> {
+        self.1.permit_slot.take()
     }
 
     fn take_pause(&mut self) -> Option<Duration> {

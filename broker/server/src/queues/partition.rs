@@ -248,7 +248,10 @@ impl SharePartition {
         epoch: LeaderEpoch,
         account: &Account,
     ) -> Option<Arc<Self>> {
-        let charge = account.try_keep(Holding::Windows, own_bytes(&key) + TASK_BYTES)?;
+        let Some(charge) = account.try_keep(Holding::Windows, own_bytes(&key) + TASK_BYTES) else {
+            account.record_session_refusal();
+            return None;
+        };
         let image = broker.image();
         let settings = broker.resolve_group(&image, &key.group);
         let state = State {

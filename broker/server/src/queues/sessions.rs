@@ -93,7 +93,11 @@ impl Session {
     pub(crate) fn charge_partitions(&self) -> bool {
         let mut state = self.state.lock();
         let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;
-        state.charge.try_resize(bytes)
+        let fits = state.charge.try_resize(bytes);
+        if !fits {
+            state.charge.account().record_session_refusal();
+        }
+        fits
     }
 }
 
@@ -117,6 +121,7 @@ impl Sessions {
         let mut all = self.all.lock();
         let mut replaced = all.remove(&key);
         if replaced.is_none() && !account.can_keep(own_bytes(&key)) {
+            account.record_session_refusal();
             return Err(ErrorCode::ShareSessionLimitReached);
         }
         if replaced.is_none() && all.len() >= limit {

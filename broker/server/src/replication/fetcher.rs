@@ -310,7 +310,13 @@ impl Fetcher {
         let (bytes, now, mut pause) = (records.len(), self.broker.date(), None);
         let mut partition = lock()?;
         let start = partition.log().start_offset();
+        let producers_before = partition.log().producers().len();
         let copied = hosted.write(|| partition.append_copied(epoch, records, leader, now));
+        let producers = partition.log().producers();
+        if producers.len() > producers_before {
+            // The leader evicts idle producers to admit new ones, so this replica must keep up.
+            hosted.producer_charges.lock().inherit(&self.broker.stored_state, producers);
+        }
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);

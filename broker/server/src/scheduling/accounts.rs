@@ -4,7 +4,10 @@
 //! hold as much as is still free (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). One
 //! tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free for the others. When
 //! the budget is short, the largest holder is the first that must wait, or give something up.
+//!
+//! State that logs keep is charged here too, but has a budget and a rule of its own (`stored_state.rs`).
 
+mod overcommit;
 mod overdraft;
 mod shortage;
 
@@ -19,9 +22,12 @@ use platform::SharedMutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
+use self::overcommit::{BROKER_UNITS, TENANT_UNITS, Units};
+pub(crate) use self::overcommit::{OvercommitPermit, PermitSlot};
 pub(crate) use self::overdraft::{OVERDRAFT_TURN, OverdraftLimit};
 use self::shortage::Warnings;
 use super::Tenant;
+use super::limit_refusals::LimitRefusals;
 use crate::telemetry::choices::Holding;
 use crate::telemetry::{Choice, Metrics};
 
@@ -34,14 +40,23 @@ const WAITERS_EXAMINED: usize = 256;
 /// A waiter for the overdraft lets one later waiter pass for each time that it needs this many bytes.
 const BYTES_PER_PLACE: usize = 1 << 20;
 
+/// The largest budget with which no calculation overflows.
+const BUDGET_MAX: usize = usize::MAX / 8;
+
 /// The budget, and the accounts that share it.
 #[derive(Debug)]
 pub struct Accounts {
-    budget: usize,
+    budget: AtomicUsize,
     /// The sum of all accounts. One counts for at most half of the budget, so that its excess takes no room from the others.
     used: AtomicUsize,
     /// The same sum without requests and responses.
     kept: AtomicUsize,
+    /// The sum of the stored state, which is in neither of those.
+    stored: AtomicUsize,
+    /// The sum of the responses, with any excess.
+    responses: AtomicUsize,
+    overcommit: Units,
+    refusals: Arc<LimitRefusals>,
     open: SharedMutex<BTreeMap<Tenant, Weak<Balance>>>,
     queue: SharedMutex<Queue>,
     /// False if the queue is empty, which spares its lock.
@@ -58,14 +73,24 @@ pub struct Account(Arc<Balance>);
 struct Balance {
     accounts: Arc<Accounts>,
     tenant: Tenant,
-    total: AtomicUsize,
-    /// The total without requests and responses.
-    kept: AtomicUsize,
+    /// The total without stored state.
+    total: Subtotal,
+    /// The same without requests and responses.
+    kept: Subtotal,
     by_holding: [AtomicUsize; Holding::ALL.len()],
     /// The number in the queue at which its last overdraft ended. None of its charges has an earlier place.
     repaid_at: AtomicU64,
     queries: Arc<Semaphore>,
     letter_turn: Arc<Semaphore>,
+    overcommit: Units,
+}
+
+/// The bytes of one account in a sum over all accounts.
+#[derive(Debug, Default)]
+struct Subtotal {
+    bytes: AtomicUsize,
+    /// The part that the sum includes. It is stored, because its limit changes with the budget.
+    counted: AtomicUsize,
 }
 
 /// A tenant's permission for one query, until this is dropped.
@@ -109,15 +134,40 @@ impl Accounts {
     /// Creates a budget of this many bytes.
     pub fn new(budget: usize, metrics: Arc<Metrics>) -> Arc<Self> {
         Arc::new(Self {
-            budget: budget.min(usize::MAX / 4),
+            budget: AtomicUsize::new(budget.min(BUDGET_MAX)),
             used: AtomicUsize::new(0),
             kept: AtomicUsize::new(0),
+            stored: AtomicUsize::new(0),
+            responses: AtomicUsize::new(0),
+            overcommit: Units::new(BROKER_UNITS),
+            refusals: LimitRefusals::new(Arc::clone(&metrics)),
             open: SharedMutex::default(),
             queue: SharedMutex::default(),
             has_waiters: AtomicBool::new(false),
             warnings: Warnings::default(),
             metrics,
         })
+    }
+
+    /// Returns the budget, in bytes.
+    pub(crate) fn budget(&self) -> usize {
+        self.budget.load(Relaxed)
+    }
+
+    /// Changes the budget. A lower one frees nothing, but tenants get no more until they fit.
+    pub(crate) fn set_budget(&self, budget: usize) {
+        self.budget.store(budget.min(BUDGET_MAX), Relaxed);
+        self.wake();
+    }
+
+    /// Returns the recent refusals of the tenants that share this budget.
+    pub(crate) fn refusals(&self) -> &Arc<LimitRefusals> {
+        &self.refusals
+    }
+
+    /// Returns the bytes of stored state of all tenants.
+    pub(super) fn stored(&self) -> usize {
+        self.stored.load(Relaxed)
     }
 
     /// Returns the account of a tenant. This takes a lock of the whole broker, so a connection keeps the result.
@@ -129,12 +179,13 @@ impl Accounts {
         let balance = Arc::new(Balance {
             accounts: Arc::clone(self),
             tenant: tenant.clone(),
-            total: AtomicUsize::new(0),
-            kept: AtomicUsize::new(0),
+            total: Subtotal::default(),
+            kept: Subtotal::default(),
             by_holding: Default::default(),
             repaid_at: AtomicU64::new(0),
             queries: Arc::new(Semaphore::new(QUERIES_MAX)),
             letter_turn: Arc::new(Semaphore::new(1)),
+            overcommit: Units::new(TENANT_UNITS),
         });
         open.insert(tenant.clone(), Arc::downgrade(&balance));
         Account(balance)
@@ -152,7 +203,7 @@ impl Accounts {
 
     fn left_by(&self, sum: &AtomicUsize) -> usize {
         // Concurrent changes can reach the sum out of order, so it may be negative for a moment.
-        self.budget.saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
+        self.budget().saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
     }
 
     /// Wakes the oldest waiters that fit together. One that does not fit holds up no other.
@@ -234,18 +285,19 @@ impl Account {
         (2 * self.0.accounts.free()).saturating_sub(self.total().saturating_mul(3)) / 5
     }
 
+    /// Returns whether the tenant may get small responses although it has no room. Each connection
+    /// can keep one, so they too need a limit.
+    pub(crate) fn may_get_small_responses(&self) -> bool {
+        let accounts = &self.0.accounts;
+        self.held(Holding::Responses) < accounts.budget() / 4 * 3
+            && accounts.responses.load(Relaxed) < accounts.budget() / 2 * 3
+    }
+
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its room, so that its requests
     /// can still pass. No tenant's requests and responses count, so a burst costs nobody a session or a group.
     pub fn can_keep(&self, more: usize) -> bool {
         let (kept, free) = self.kept_and_free(more);
         kept <= free / 2
-    }
-
-    /// Like [`Self::can_keep`], but up to two thirds of the room. Only groups and transactional ids that exist may use this margin, so
-    /// they keep working when other state has filled the room, or another tenant has shrunk it.
-    pub(super) fn can_keep_in_margin(&self, more: usize) -> bool {
-        let (kept, free) = self.kept_and_free(more);
-        kept <= 2 * free / 3
     }
 
     /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding `more` to that state.
@@ -257,7 +309,7 @@ impl Account {
     }
 
     /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can wait, or is only a cache, then cannot
-    /// keep the tenant's consumers from joining their groups, committing offsets and opening sessions.
+    /// keep the tenant's consumers from opening sessions.
     pub(crate) fn can_spare(&self, holding: Holding, more: usize) -> bool {
         self.can_keep(more.saturating_add(self.held(holding) / 4))
     }
@@ -278,24 +330,49 @@ impl Account {
         &self.0.accounts.metrics
     }
 
-    /// Returns the bytes that it holds for all purposes.
+    /// Returns the bytes that it holds, without stored state.
     pub(crate) fn total(&self) -> usize {
-        self.0.total.load(SeqCst)
+        self.0.total.bytes.load(SeqCst)
     }
 
-    fn change(&self, holding: Holding, from: usize, to: usize) {
+    /// Returns the bytes of its stored state.
+    pub(super) fn stored(&self) -> usize {
+        self.held(Holding::Coordinators) + self.held(Holding::Producers)
+    }
+
+    pub(super) fn change(&self, holding: Holding, from: usize, to: usize) {
         let Balance { accounts, total, kept, by_holding, .. } = &*self.0;
         let by = to.wrapping_sub(from);
         by_holding[holding.index()].fetch_add(by, Relaxed);
         accounts.metrics.totals.held_bytes.of(holding).add(by as i64);
-        let counted = |total: usize| total.min(accounts.budget / 2);
-        let add = |own: &AtomicUsize, sum: &AtomicUsize| {
-            let before = own.fetch_add(by, SeqCst);
-            sum.fetch_add(counted(before.wrapping_add(by)).wrapping_sub(counted(before)), SeqCst);
-        };
-        add(total, &accounts.used);
-        if !matches!(holding, Holding::Requests | Holding::Responses) {
-            add(kept, &accounts.kept);
+        if holding.is_stored() {
+            accounts.stored.fetch_add(by, Relaxed);
+            return;
+        }
+        let counted_max = accounts.budget() / 2;
+        total.add(by, counted_max, &accounts.used);
+        match holding {
+            Holding::Requests => {}
+            Holding::Responses => _ = accounts.responses.fetch_add(by, Relaxed),
+            _ => kept.add(by, counted_max, &accounts.kept),
+        }
+    }
+}
+
+impl Subtotal {
+    /// Adds a wrapping difference, and updates `sum`, in which it counts for at most `counted_max`.
+    fn add(&self, by: usize, counted_max: usize, sum: &AtomicUsize) {
+        let mut bytes = self.bytes.fetch_add(by, SeqCst).wrapping_add(by);
+        loop {
+            let counted = bytes.min(counted_max);
+            let before = self.counted.swap(counted, SeqCst);
+            sum.fetch_add(counted.wrapping_sub(before), SeqCst);
+            // The swap may have overwritten the newer value of another thread.
+            let latest = self.bytes.load(SeqCst);
+            if latest == bytes {
+                return;
+            }
+            bytes = latest;
         }
     }
 }
@@ -339,7 +416,7 @@ impl Charge {
     /// Returns whether the tenant's other charges for the same purpose exceed the most that any tenant may hold.
     pub(crate) fn is_surplus(&self) -> bool {
         let others = self.account.held(self.holding).saturating_sub(self.bytes);
-        others > self.account.0.accounts.budget / 2
+        others > self.account.0.accounts.budget() / 2
     }
 
     /// Changes its size, even without room.

@@ -1,34 +1,54 @@
-//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its charges (docs/decisions/abandoned-state.md).
+//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its charges
+//! (docs/decisions/abandoned-state.md).
 //!
-//! Kafka's records name no principal. One account therefore inherits the state that this broker has loaded or copied. Without it, each
-//! restart would give a tenant new room, until the broker could no longer load its logs.
+//! Unlike a request, such state is not given back when another tenant needs room. So a tenant has a
+//! fixed half of its budget, which one other tenant cannot shrink.
+//!
+//! Kafka's records name no principal. One account therefore inherits the state that this broker has
+//! loaded or copied. Without it, each restart would give a tenant new room, until the broker could
+//! no longer load its logs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tracing::warn;
+use protocol::extension::Limit;
+use tokio::sync::Notify;
 
-use super::{Account, Accounts, Charge, Tenant};
+use super::limit_refusals::{TENANTS_MAX, Usage};
+use super::{Account, Accounts, Tenant};
 use crate::telemetry::choices::Holding;
 
 /// The owner of inherited state. No client has this name, because a principal begins with its type.
 const HEIR: &str = "(inherited)";
-/// One account takes at most half of the budget from the others, and inherited state can be larger. So this fraction of it also counts as
-/// each tenant's own, which stops new state at about two thirds of the budget, and all growth at four fifths.
-const INHERITED_DIVISOR: usize = 4;
-/// The limit on that surcharge, as a multiple of the tenant's own state. It leaves a small tenant about 1% of the budget.
-const SURCHARGE_FACTOR: usize = 16;
-/// The maximum number of tenants in one report.
-const REPORTED_MAX: usize = 10;
+/// The fraction of the budget that only existing groups and ids may use.
+const MARGIN_DIVISOR: usize = 32;
+/// The fraction of the budget up to which a tenant is small.
+const SMALL_TENANT_DIVISOR: usize = 100;
+/// The fraction of the budget that small tenants may use beyond it.
+const RESERVE_DIVISOR: usize = 16;
+/// The share of its limit from which a tenant loses idle producer ids, in percent.
+const EVICTION_PERCENT: usize = 80;
+/// The share from which the operator is warned. Eviction keeps producer ids below it.
+const WARNING_PERCENT: usize = 85;
 
 /// Decides whether a tenant may add stored state.
 #[derive(Debug)]
 pub(crate) struct StoredState {
     accounts: Arc<Accounts>,
     inherited: Account,
-    /// The tenants that were refused since the last report.
-    refused: Mutex<BTreeSet<Tenant>>,
+    /// The tenants that should lose idle producer ids.
+    under_pressure: Mutex<BTreeSet<Tenant>>,
+    pressure_added: Notify,
+}
+
+/// Stored bytes that an account holds until this is dropped. Every id has one, so it lacks the
+/// fields with which a [`Charge`](super::Charge) waits.
+#[derive(Debug)]
+pub(crate) struct StoredCharge {
+    account: Account,
+    holding: Holding,
+    bytes: usize,
 }
 
 impl StoredState {
@@ -36,7 +56,8 @@ impl StoredState {
         Arc::new(Self {
             accounts: Arc::clone(accounts),
             inherited: accounts.of(&Tenant::Principal(HEIR.into())),
-            refused: Mutex::default(),
+            under_pressure: Mutex::default(),
+            pressure_added: Notify::new(),
         })
     }
 
@@ -46,8 +67,8 @@ impl StoredState {
     }
 
     /// Charges state whose tenant is unknown.
-    pub(crate) fn inherit(&self, holding: Holding, bytes: usize) -> Charge {
-        self.inherited.charge(holding, bytes)
+    pub(crate) fn inherit(&self, holding: Holding, bytes: usize) -> StoredCharge {
+        StoredCharge::new(&self.inherited, holding, bytes)
     }
 
     /// Returns whether this is the account of inherited state.
@@ -55,47 +76,167 @@ impl StoredState {
         account.tenant() == self.inherited.tenant()
     }
 
-    /// Returns whether a tenant may add a group, an id or a producer. These leave some room, so that its other state can still grow.
-    pub(crate) fn admits_new(&self, account: &Account, holding: Holding, bytes: usize) -> bool {
-        let fits = account.can_spare(holding, self.with_surcharge(account, holding, bytes));
-        self.note(account, fits)
+    /// Returns whether a tenant may add a group, an id or a producer. These leave a margin, so that
+    /// its other state can still grow.
+    pub(crate) fn admits_new(&self, account: &Account, bytes: usize) -> bool {
+        self.admits(account, bytes, self.budget() / MARGIN_DIVISOR)
     }
 
-    /// Returns whether a tenant may add to a group or an id that exists. Its ordinary work, such as a rebalance, needs that.
-    pub(crate) fn admits_growth(&self, account: &Account, holding: Holding, more: usize) -> bool {
-        let fits = account.can_keep_in_margin(self.with_surcharge(account, holding, more));
-        self.note(account, fits)
+    /// Returns whether a tenant may add to a group or an id that exists. Its ordinary work, such as
+    /// a rebalance, needs that.
+    pub(crate) fn admits_growth(&self, account: &Account, more: usize) -> bool {
+        self.admits(account, more, 0)
     }
 
-    /// Logs the tenants that were refused. Their clients only see errors that they retry.
-    pub(crate) fn report(&self) {
-        let refused = std::mem::take(&mut *self.refused.lock());
-        for tenant in refused {
-            let account = self.account(&tenant);
-            let inherited_bytes = self.inherited.held(Holding::Coordinators)
-                + self.inherited.held(Holding::Producers);
-            warn!(
-                ?tenant,
-                coordinators_bytes = account.held(Holding::Coordinators),
-                producers_bytes = account.held(Holding::Producers),
-                inherited_bytes,
-                "a tenant has no room for more groups, transactions or producers; delete what it has abandoned, or raise client.memory.max.bytes"
-            );
+    /// Returns the tenant's bytes, and the size at which it gets no new state.
+    pub(crate) fn usage(&self, account: &Account) -> Usage {
+        Usage {
+            limit: Limit::StoredState,
+            tenant: account.tenant().clone(),
+            used: account.stored(),
+            max: self.limit(account, self.budget() / MARGIN_DIVISOR),
+            setting: self.accounts.budget(),
         }
     }
 
-    fn with_surcharge(&self, account: &Account, holding: Holding, more: usize) -> usize {
-        let limit = (account.held(holding) + more).saturating_mul(SURCHARGE_FACTOR);
-        more + limit.min(self.inherited.held(holding) / INHERITED_DIVISOR)
+    /// Returns the bytes of all tenants, and of inherited state.
+    pub(crate) fn total(&self) -> usize {
+        self.accounts.stored()
     }
 
-    fn note(&self, account: &Account, fits: bool) -> bool {
-        if !fits {
-            let mut refused = self.refused.lock();
-            if refused.len() < REPORTED_MAX {
-                refused.insert(account.tenant().clone());
+    /// Returns the tenants that are about to be refused, the largest first.
+    pub(crate) fn near_limit(&self) -> Vec<Usage> {
+        let mut near = Vec::new();
+        for account in self.accounts.list() {
+            let mut usage = self.usage(&account);
+            if self.is_heir(&account) {
+                // It is never refused, but it leaves less to the others.
+                usage.max = self.budget();
+            }
+            if usage.used > 0 && usage.reaches(WARNING_PERCENT) {
+                near.push(usage);
             }
         }
+        near.sort_by_key(|usage| std::cmp::Reverse(usage.used));
+        near.truncate(TENANTS_MAX);
+        near
+    }
+
+    /// Asks for the eviction of idle producer ids, if the tenant is short of room.
+    pub(crate) fn check_pressure(&self, account: &Account) {
+        if account.held(Holding::Producers) > 0 && self.usage(account).reaches(EVICTION_PERCENT) {
+            self.under_pressure.lock().insert(account.tenant().clone());
+            self.pressure_added.notify_one();
+        }
+    }
+
+    /// Waits until tenants are short of room, and returns them.
+    pub(crate) async fn next_under_pressure(&self) -> BTreeSet<Tenant> {
+        self.pressure_added.notified().await;
+        std::mem::take(&mut *self.under_pressure.lock())
+    }
+
+    /// Returns the bytes for the stored state of all tenants.
+    fn budget(&self) -> usize {
+        self.accounts.budget() / 2 * 3
+    }
+
+    fn admits(&self, account: &Account, more: usize, margin: usize) -> bool {
+        self.check_pressure(account);
+        let fits = account.stored().saturating_add(more) <= self.limit(account, margin);
+        if !fits {
+            self.accounts.refusals().record(self.usage(account));
+        }
         fits
+    }
+
+    /// Returns the size up to which the tenant's state may grow, if `margin` bytes must stay free.
+    fn limit(&self, account: &Account, margin: usize) -> usize {
+        let budget = self.budget();
+        // Inherited state cannot be refused. Its excess must not take the reserve of small tenants.
+        let excess = self.inherited.stored().saturating_sub(budget);
+        let of_others = self.accounts.stored().saturating_sub(account.stored() + excess);
+        // A restart must not give a tenant the half that was meant for the others.
+        let inherited = if self.is_heir(account) { 0 } else { self.inherited.stored() };
+        let half = budget.saturating_sub(inherited) / 2;
+        let share = half.min(budget.saturating_sub(of_others)).saturating_sub(margin);
+        // A small tenant leaves as much of the reserve as it takes, so a few cannot use it up.
+        let reserve = (budget + budget / RESERVE_DIVISOR).saturating_sub(of_others) / 2;
+        share.max(reserve.min(budget / SMALL_TENANT_DIVISOR))
+    }
+}
+
+impl StoredCharge {
+    /// Charges state that exists already, even without room.
+    pub(crate) fn new(account: &Account, holding: Holding, bytes: usize) -> Self {
+        assert!(holding.is_stored(), "only stored state needs no wake-up when it is released");
+        let mut charge = Self { account: account.clone(), holding, bytes: 0 };
+        charge.resize(bytes);
+        charge
+    }
+
+    /// Returns the account that pays.
+    pub(crate) fn account(&self) -> &Account {
+        &self.account
+    }
+
+    /// Returns its size.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Changes its size, even without room.
+    pub(crate) fn resize(&mut self, bytes: usize) {
+        let before = std::mem::replace(&mut self.bytes, bytes);
+        if bytes != before {
+            self.account.change(self.holding, before, bytes);
+        }
+    }
+}
+
+impl Drop for StoredCharge {
+    fn drop(&mut self) {
+        self.resize(0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a budget of 96,000 bytes for stored state, and three tenants.
+    fn tenants() -> (Arc<StoredState>, [Account; 3]) {
+        let stored = StoredState::new(&Accounts::new(64_000, Arc::default()));
+        let users = ["eve", "ada", "bob"].map(|name| Tenant::Principal(name.into()));
+        let accounts = users.map(|user| stored.account(&user));
+        (stored, accounts)
+    }
+
+    #[test]
+    fn one_tenant_cannot_shrink_the_limit_of_another() {
+        let (stored, [eve, ada, _]) = tenants();
+        let alone = stored.usage(&ada).max;
+        assert!(stored.admits_growth(&eve, 48_000) && !stored.admits_growth(&eve, 48_001));
+        let _all = StoredCharge::new(&eve, Holding::Coordinators, 48_000);
+        assert_eq!((alone, stored.usage(&ada).max), (45_000, 45_000));
+    }
+
+    #[test]
+    fn a_tenant_that_fills_its_room_again_after_a_restart_leaves_as_much_to_another() {
+        let (stored, [eve, ada, _]) = tenants();
+        let _loaded = stored.inherit(Holding::Coordinators, 48_000);
+        assert!(stored.admits_growth(&eve, 24_000) && !stored.admits_growth(&eve, 24_001));
+        let _all = StoredCharge::new(&eve, Holding::Coordinators, 24_000);
+        assert!(stored.admits_growth(&ada, 24_000));
+    }
+
+    #[test]
+    fn a_small_tenant_has_room_beside_full_ones_and_after_any_restart() {
+        let (stored, [eve, ada, bob]) = tenants();
+        let full = [&eve, &ada].map(|one| StoredCharge::new(one, Holding::Coordinators, 48_000));
+        assert!(stored.admits_new(&bob, 960) && !stored.admits_new(&bob, 961));
+        drop(full);
+        let _loaded = stored.inherit(Holding::Coordinators, 500_000);
+        assert!(stored.admits_new(&bob, 960) && !stored.admits_new(&bob, 961));
     }
 }

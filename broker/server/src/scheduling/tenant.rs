@@ -1,5 +1,6 @@
 //! The unit of fairness for resources that clients share.
 
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -20,5 +21,14 @@ impl Tenant {
     pub fn of(principal: Option<&Arc<str>>, address: IpAddr) -> Self {
         let principal = principal.filter(|principal| ***principal != *ANONYMOUS);
         principal.cloned().map_or(Self::Address(address), Self::Principal)
+    }
+}
+
+impl fmt::Display for Tenant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Principal(principal) => f.write_str(principal),
+            Self::Address(address) => address.to_canonical().fmt(f),
+        }
     }
 }

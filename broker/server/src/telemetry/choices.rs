@@ -1,6 +1,21 @@
 //! Labels with a small, fixed set of values, such as the reasons for closing a connection.
 
+use protocol::extension::Limit;
+
 use super::family::Choice;
+
+impl Choice for Limit {
+    const LABELS: &'static [&'static str] = &["limit"];
+    const ALL: &'static [Self] = &Limit::ALL;
+
+    fn index(self) -> usize {
+        self as usize
+    }
+
+    fn text(self) -> &'static str {
+        self.name()
+    }
+}
 
 macro_rules! choices {
     ($(#[$doc:meta])* $name:ident $label:literal { $( $(#[$variant_doc:meta])* $variant:ident = $text:literal, )+ }) => {
@@ -86,12 +101,14 @@ choices! {
 }
 
 impl Holding {
-    /// Returns whether the memory outlives the request that has caused it.
+    /// Returns whether the memory outlives the request that has caused it, and no log keeps it.
     pub(crate) fn is_lasting(self) -> bool {
-        matches!(
-            self,
-            Self::Sessions | Self::Windows | Self::Coordinators | Self::Producers | Self::Activity
-        )
+        matches!(self, Self::Sessions | Self::Windows | Self::Activity)
+    }
+
+    /// Returns whether a log keeps the state. Such state has a budget of its own.
+    pub(crate) fn is_stored(self) -> bool {
+        matches!(self, Self::Coordinators | Self::Producers)
     }
 }
 

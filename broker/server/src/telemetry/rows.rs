@@ -3,6 +3,8 @@
 //! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
 //! Aliases are the names that dashboards made for Kafka use.
 
+use protocol::extension::Limit;
+
 use super::choices::{CloseReason, Holding, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
@@ -101,6 +103,10 @@ counted! {
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
     /// The memory that the accounts of all tenants hold, by purpose.
     held_bytes: ByChoice<Holding, Gauge> = "sapwood_account_bytes";
+    /// Requests and connections that a limit on memory or connections has refused. `sapwood doctor` names the tenant and the remedy.
+    limit_refusals: ByChoice<Limit, Counter> = "sapwood_limit_refusals_total";
+    /// Idle producer ids that partitions have forgotten before `producer.id.expiration.ms`, because their tenant was short of memory.
+    producers_evicted: Counter = "sapwood_producer_ids_evicted_total";
     /// The number of times that a connection was paused because its tenant had no room within `client.memory.max.bytes`.
     reads_paused: Counter = "sapwood_network_reads_paused_total";
     /// Produce requests that are waiting for replicas or for the disk.

@@ -11,6 +11,8 @@ use serde_json::Value;
 use super::api::{Api, Object};
 use super::{POLL_INTERVAL, node_id};
 
+const CLIENT_MEMORY_KEY: &str = "client.memory.max.bytes";
+
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Prepare {
@@ -26,6 +28,9 @@ pub struct Prepare {
     /// Label of the node that becomes broker.rack
     #[arg(long, value_name = "LABEL")]
     rack_label: Option<String>,
+    /// Memory that the pod has requested, of which clients get a quarter unless the template sets client.memory.max.bytes
+    #[arg(long, value_name = "BYTES")]
+    memory: Option<u64>,
     /// Directory with controller.properties and broker.properties, in which %{load-balancer}, %{node-address} and %{node-port} are
     /// replaced too
     #[arg(long, value_name = "DIR")]
@@ -50,6 +55,12 @@ impl Prepare {
                     eprintln!("node {} has no label {label}: the broker has no rack", self.node)
                 }
             }
+        }
+        // Without a limit, the broker would take a quarter of the node. A request of 0 is none.
+        if let Some(bytes) = self.memory.filter(|bytes| *bytes > 0)
+            && !template.lines().any(|line| line.starts_with(CLIENT_MEMORY_KEY))
+        {
+            writeln!(text, "{CLIENT_MEMORY_KEY}={}", bytes / 4).expect("a string can grow");
         }
         text += &template.replace("%{pod}", &self.pod);
         if text.contains("%{load-balancer}") {

@@ -64,11 +64,15 @@ spec:
             {{- with .Values.rackLabel }}
             - --rack-label={{ . }}
             {{- end }}
+            {{- if not (.Values.resources.limits | default dict).memory }}
+            - --memory=$(MEMORY)
+            {{- end }}
             - --templates=/etc/sapwood/templates
             - --output=/run/sapwood/server.properties
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: MEMORY, valueFrom: {resourceFieldRef: {resource: requests.memory}}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: templates, mountPath: /etc/sapwood/templates, readOnly: true}

@@ -66,6 +66,35 @@ async fn a_full_disk_takes_acknowledgements_and_keeps_dead_letters_waiting() {
     queue.dead_letters(1).await;
 }
 
+/// Each gap inside a batch became a dead letter.
+#[tokio::test]
+async fn compacted_records_do_not_become_dead_letters() {
+    let settings =
+        [("errors.deadletterqueue.topic.name", LETTERS), ("share.delivery.count.limit", "2")];
+    let queue = Queue::start_with(&settings, |properties| {
+        properties.set("log.cleaner.backoff.ms", "100");
+        properties.set("log.retention.check.interval.ms", "200");
+    })
+    .await;
+    queue.create_dead_letter_topic().await;
+    let keys = ["a", "x", "b", "x", "x", "c"];
+    queue.write_batch(keys.map(|key| Record::new(name(TOPIC), "job").key(key)));
+    queue.run("topic alter jobs -y -c cleanup.policy=compact -c max.compaction.lag.ms=1");
+    let is_compacted = || (queue.run("topic consume jobs -e -f %o") == "0245").then_some(());
+    wait::until_slowly("the compaction", LIMIT, is_compacted).expect("the cleaner runs");
+
+    // Like a worker that crashes, this one reports no gaps.
+    let mut worker = queue.join("ada");
+    let is_finished = async || {
+        for (offset, _) in acquired(&worker.fetch(10, 100)) {
+            worker.decide(offset..offset + 1, Verdict::Release);
+        }
+        queue.progress().await.0 == Some(6)
+    };
+    wait::until_async("the end of the batch", LIMIT, is_finished).await.expect("it is archived");
+    assert_eq!(queue.dead_letters(4).await.len(), 4);
+}
+
 #[tokio::test]
 async fn the_copy_of_a_link_gets_no_dead_letters() {
     let (source, queue) = (

@@ -4,7 +4,8 @@ use std::fs;
 
 use protocol::extension::CallRegistry;
 use sapwood_tests::fixtures::acls;
-use sapwood_tests::process::{Sapwood, wait};
+use sapwood_tests::fixtures::logins::{login, with};
+use sapwood_tests::process::{CmdOutput, Sapwood, http, wait};
 use sapwood_tests::raw_client::RawClient;
 use serde_json::{Value, json};
 
@@ -87,6 +88,93 @@ async fn a_user_that_fills_its_share_stops_nobody_else_even_after_a_restart() {
     broker.restart().expect("the broker restarts");
     assert!(eve.register("own-value", &large(3)).await.is_err_and(|code| code / 100 == 422));
     ada.register("orders-value", &large(3)).await.expect("ada has her own share");
+}
+
+/// Returns a request with a Protobuf file that has this body, and imports a version of another.
+fn proto(body: &str, import: Option<(&str, i64)>) -> Value {
+    let mut text = String::from("syntax = \"proto3\"; ");
+    let mut references = Vec::new();
+    if let Some((file, version)) = import {
+        text += &format!("import \"{file}\"; ");
+        references.push(json!({"name": file, "subject": file, "version": version}));
+    }
+    json!({"schemaType": "PROTOBUF", "schema": text + body, "references": references})
+}
+
+/// The requests are those of Confluent's serializers, which register each import under its file name.
+#[tokio::test]
+async fn imported_files_need_no_acl_and_stay_hidden_from_others() {
+    const FILE: &str = "otel/common.proto";
+    const SUBJECT: &str = "otel%2Fcommon.proto";
+    let (broker, _, [ada, eve]) = start();
+    let common = proto("message Common { string name = 1; }", None);
+    let register = async |api: &Api, topic: &str| {
+        let id = api.register(SUBJECT, &common).await.expect("the import is registered");
+        let found = api.send(&format!("POST /subjects/{SUBJECT}"), Some(&common)).await;
+        let version = found.expect("it is found")["version"].as_i64().expect("a number");
+        let logs = proto("message Logs { Common common = 1; }", Some((FILE, version)));
+        api.register(&format!("{topic}-value"), &logs).await.expect("the schema is registered");
+        api.ask(&format!("GET /subjects/{SUBJECT}/versions/{version}")).await.expect("a reader");
+        id
+    };
+    let id = register(&ada, "orders").await;
+
+    assert!(eve.text(id).await.is_err());
+    assert_eq!(eve.ask(&format!("GET /subjects/{SUBJECT}/versions/1")).await, Err(40301));
+    let thief = proto("message Thief { Common common = 1; }", Some((FILE, 1)));
+    assert_eq!(eve.register("own-value", &thief).await, Err(40301));
+    assert_eq!(eve.ask(&format!("DELETE /subjects/{SUBJECT}")).await, Err(40301));
+
+    assert_eq!(register(&eve, "own").await, id, "another tenant may use the same file");
+
+    let newer = |more: &str| proto(&format!("message Common {{ string name = 1; }} {more}"), None);
+    eve.register(SUBJECT, &newer("message Junk {}")).await.expect("eve has her own versions");
+    let upgraded = ada.register(SUBJECT, &newer("message More {}")).await.expect("so has ada");
+    eve.register(SUBJECT, &newer("message Junk {} message Last {}")).await.expect("an id");
+    let latest = ada.ask(&format!("GET /subjects/{SUBJECT}/versions/latest")).await;
+    assert_eq!(latest.expect("her latest version")["id"], upgraded);
+
+    run(&broker, "acl create --allow ada --owner ada.");
+    run(&broker, "acl create --deny eve --operation all --topic denied.proto");
+    for name in ["ada.events.proto", "denied.proto"] {
+        assert_eq!(eve.register(name, &common).await, Err(40301), "{name}");
+    }
+    let file = broker.properties().dir().join("lib.proto");
+    fs::write(&file, common["schema"].as_str().expect("a text")).expect("a file");
+    run(&broker, &format!("schema register lib.proto {}", file.display()));
+    eve.register("lib.proto", &common).await.expect("she may copy the file of an administrator");
+    assert_eq!(eve.register("lib.proto", &newer("message Junk {}")).await, Err(40301));
+}
+
+#[test]
+fn a_filter_fails_if_its_reader_may_not_see_the_schema() {
+    let (broker, logins, _) = start();
+    let file = broker.properties().dir().join("input");
+    let schema = record("city", "string");
+    fs::write(&file, schema["schema"].as_str().expect("a text")).expect("a file");
+    run(&broker, &format!("schema register secret-value {} --type avro", file.display()));
+    fs::write(&file, "{\"city\":\"Reykjavik\"}\n").expect("a file");
+    run(&broker, "topic create own");
+    run(&broker, &format!("topic produce own --schema secret-value --file {}", file.display()));
+    run(&broker, "acl create --allow eve --topic own --operation read");
+    let search = ["topic", "consume", "own", "-e", "--where", "city=Reykjavik"];
+    let CmdOutput { code, err, .. } = with(&login(&logins, "PLAIN", "eve", "hers"), &search);
+    assert!(code == Some(1) && err.contains("could not look at 1 record"), "{code:?}: {err}");
+}
+
+#[test]
+fn a_program_may_use_any_host_name_but_a_browser_may_not() {
+    let mut broker = Sapwood::start_with(enable).expect("a broker");
+    let port = broker.properties().get("schema.registry.listener").parse().expect("an address");
+    let get = |agent: &str| {
+        let headers = format!("host: schema-registry.kafka:8081\r\nuser-agent: {agent}\r\n");
+        http::request_with(port, "GET", "/subjects", &headers).expect("a response")
+    };
+    assert_eq!(get("Java/21.0.4").status, 200);
+    let refused = get("Mozilla/5.0");
+    assert!(refused.status == 421 && refused.body.contains("schema-registry.kafka"), "{refused:?}");
+    let is_logged = || broker.child().output().contains("schema-registry.kafka").then_some(());
+    wait::until("the warning", LIMIT, is_logged).expect("the log names the host");
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub struct Batch {
     pub offsets: Range<i64>,
     /// False if it has a transaction marker, or records of an aborted transaction that the group must not see.
     pub is_delivered: bool,
-    /// Its records, if the window [needs them](Window::needs_records_from).
+    /// Its records, if the window [needs them](Window::needs_records_from), or if it has gaps.
     pub records: Option<Vec<RecordFacts>>,
     /// The offset before which `records` omits them. From there on, a missing record is one that compaction has removed.
     pub records_from: i64,
@@ -205,6 +205,9 @@ impl Window {
         }
         self.skip(from..if batch.is_delivered { start } else { end });
         self.extend_to(end);
+        if self.waiting.is_none() {
+            self.skip_compacted(batch);
+        }
         let Some(mut at) =
             self.waiting.as_ref().map(|waiting| waiting.known).filter(|known| *known < end)
         else {
@@ -223,6 +226,19 @@ impl Window {
         self.skip(at..end);
         self.pass_finished(end);
         true
+    }
+
+    /// Archives the offsets inside a batch whose records compaction has removed. A member that
+    /// crashes never reports them as gaps, so they would otherwise become dead letters.
+    fn skip_compacted(&mut self, batch: &Batch) {
+        let Some(records) = batch.records.as_ref().filter(|_| batch.is_delivered) else { return };
+        let mut next = batch.records_from.max(batch.offsets.start);
+        for offset in records.iter().map(|record| record.offset).chain([batch.offsets.end]) {
+            if next < offset {
+                self.skip(next..offset);
+            }
+            next = offset + 1;
+        }
     }
 
     /// Gives up the records that have been due for longer than `share.record.ttl.ms`.

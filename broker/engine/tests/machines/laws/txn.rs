@@ -32,7 +32,7 @@ impl Default for Transactions {
 
 impl Subject for Transactions {
     type Machine = Coordinator;
-    type Hard = BTreeMap<TransactionalId, Transaction>;
+    type Hard = BTreeMap<TransactionalId, Box<Transaction>>;
 
     fn fresh(&self) -> Coordinator {
         let mut coordinator = Coordinator::new(self.0.clone());

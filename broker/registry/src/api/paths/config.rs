@@ -17,14 +17,11 @@ const LEVEL_IN_CHANGE: &str = "compatibility";
 /// The name of the level everywhere else.
 const LEVEL: &str = "compatibilityLevel";
 
-/// The other fields that a change may set.
-const FIELDS: [&str; 12] = [
+/// The other fields that a change may set. Each is a field of [`Config`].
+pub(in crate::api) const FIELDS: [&str; 9] = [
     "alias",
-    "aliasForDeks",
     "normalize",
-    "validateFields",
     "validateNewSchemas",
-    "validateRules",
     "compatibilityPolicy",
     "compatibilityGroup",
     "defaultMetadata",
@@ -32,6 +29,10 @@ const FIELDS: [&str; 12] = [
     "defaultRuleSet",
     "overrideRuleSet",
 ];
+
+/// Confluent's switches that this registry lacks, each with the value that describes what it does.
+pub(in crate::api) const FIXED_FIELDS: [(&str, bool); 2] =
+    [("validateFields", false), ("validateRules", true)];
 
 pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
     let scope = call.scope();
@@ -50,6 +51,9 @@ pub(in crate::api) fn put(call: &mut Call<'_>) -> Outcome {
     call.access.require_to_configure(&scope)?;
     require_valid_name(&scope)?;
     let config = changed(call.catalog.own_config(&scope), call.request.body()?)?;
+    if config.alias.is_some() && subject::split(&scope).1.is_empty() {
+        return Err(Code::InvalidBody.because("Only a subject can have an alias"));
+    }
     call.require_writable(&scope)?;
     let mut response = fields_of(&config);
     if let Some(level) = response.remove(LEVEL) {
@@ -83,10 +87,16 @@ fn own(call: &Call<'_>, scope: &str) -> Option<Config> {
 /// Applies a change: an absent field stays, and `null` removes one.
 fn changed(old: Option<&Config>, mut change: Map<String, Value>) -> Outcome<Config> {
     let mut fields = old.map(fields_of).unwrap_or_default();
-    if let Some(level) = change.remove(LEVEL_IN_CHANGE).or_else(|| change.remove(LEVEL)) {
+    // Some clients send the level under both names, and others send back the subject of a response.
+    let other_level = change.remove(LEVEL);
+    change.remove("subject");
+    if let Some(level) = change.remove(LEVEL_IN_CHANGE).or(other_level) {
         fields.insert(LEVEL.into(), valid_level(&level)?);
     }
-    fields.extend(change.into_iter().filter(|(name, _)| FIELDS.contains(&name.as_str())));
+    for (name, value) in change {
+        require_effect(&name, &value)?;
+        fields.insert(name, value);
+    }
     fields.retain(|_, value| !value.is_null());
     let mut config: Config = serde_json::from_value(Value::Object(fields)).map_err(|error| {
         Code::InvalidBody.because(format!("The configuration is invalid: {error}"))
@@ -105,6 +115,23 @@ fn changed(old: Option<&Config>, mut change: Map<String, Value>) -> Outcome<Conf
         return Err(Code::TooLarge.because(why));
     }
     Ok(config)
+}
+
+/// Fails if the registry would ignore a field. Any field may be removed.
+fn require_effect(name: &str, value: &Value) -> Outcome<()> {
+    if FIELDS.contains(&name) || value.is_null() {
+        return Ok(());
+    }
+    match FIXED_FIELDS.iter().find(|(fixed, _)| *fixed == name) {
+        Some((_, behavior)) if value.as_bool() == Some(*behavior) => Ok(()),
+        Some((_, behavior)) => Err(Code::InvalidBody.because(format!(
+            "This registry supports only {name}={behavior}. Leave the field out"
+        ))),
+        None => Err(Code::InvalidBody.because(format!(
+            "This registry has no setting {name:.100}. It has {LEVEL_IN_CHANGE}, {}",
+            FIELDS.join(", ")
+        ))),
+    }
 }
 
 fn valid_level(level: &Value) -> Outcome<Value> {

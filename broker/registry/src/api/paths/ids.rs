@@ -65,6 +65,9 @@ fn find<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
         "" => None,
         _ => call.namesakes(&hint).find_map(|subject| holder_under(call, &subject, id)),
     };
+    if let Some(import) = hinted.filter(|version| call.may_use_import(version)) {
+        return Ok(import);
+    }
     let context = hinted.map_or(context, Version::context);
     call.access.pick(text, hinted.into_iter().chain(agreeing(call.catalog.holders(context, id))))
 }

@@ -33,7 +33,10 @@ struct Registration<'a> {
     id: Option<i32>,
     /// The version that the client asks for: 0 for any, and -1 for the newest.
     number: i32,
-    /// The subject's versions that are not deleted, oldest first.
+    /// True if the subject is an [imported file](crate::api::proto_imports) without an ACL.
+    is_foreign_import: bool,
+    /// The subject's versions that are not deleted, oldest first. Of a foreign import, it has only
+    /// those that the caller may use.
     live: Vec<&'a Version>,
 }
 
@@ -42,7 +45,11 @@ pub(in crate::api) fn register(call: &mut Call<'_>) -> Outcome {
     if let Some(known) = registration.known(call)? {
         return respond(call, known);
     }
-    call.access.require(&[Operation::Write], &registration.subject)?;
+    if registration.is_foreign_import && registration.may_add_import(call)? {
+        call.context.rights.record_import(&registration.subject);
+    } else {
+        call.access.require(&[Operation::Write], &registration.subject)?;
+    }
     registration.candidate.require_references(call)?;
     call.require_writable(&registration.subject)?;
     let subject = &registration.subject;
@@ -69,7 +76,11 @@ fn respond(call: &mut Call<'_>, version: &Version) -> Outcome {
 
 impl<'a> Registration<'a> {
     fn read(call: &mut Call<'a>) -> Outcome<Self> {
-        let subject = call.subject(GET)?;
+        // A request without a schema would get that of the latest version.
+        let has_schema = || call.request.body().is_ok_and(|body: Submission| body.has_schema());
+        let import = call.foreign_import().filter(|_| has_schema());
+        let is_foreign_import = import.is_some();
+        let subject = import.map_or_else(|| call.subject(GET), Ok)?;
         require_valid_name(&subject)?;
         let (context, name) = subject::split(&subject);
         if name.is_empty() || context == subject::GLOBAL_CONTEXT {
@@ -81,8 +92,30 @@ impl<'a> Registration<'a> {
         let least_id = if call.catalog.mode(&subject) == Mode::Import { 0 } else { 1 };
         let (id, number) = (submission.id.filter(|&id| id >= least_id), submission.version);
         let candidate = Candidate::new(call, &subject, submission)?;
-        let live = call.catalog.versions(&subject).filter(|it| !it.is_deleted).collect();
-        Ok(Self { subject, candidate, id, number, live })
+        let mut live = Vec::from_iter(call.catalog.versions(&subject).filter(|it| !it.is_deleted));
+        if is_foreign_import {
+            live.retain(|version| call.may_use_import(version));
+        }
+        Ok(Self { subject, candidate, id, number, is_foreign_import, live })
+    }
+
+    /// Returns whether a producer may add this version of an imported file without an ACL. Tenants
+    /// evolve their versions independently, but only copy a file that an administrator maintains.
+    fn may_add_import(&self, call: &mut Call<'_>) -> Outcome<bool> {
+        let sent = &self.candidate.sent;
+        let is_plain_file = sent.format == Format::Protobuf
+            && sent.is_annotated_like(&Content::default())
+            && self.id.is_none()
+            && self.number == 0;
+        if !is_plain_file || !call.may_add_to_import(&self.subject) {
+            return Ok(false);
+        }
+        let catalog = call.catalog;
+        let versions = catalog.versions(&self.subject).filter(|it| !it.is_deleted);
+        match versions.filter(|it| catalog.owner_of(it).is_none()).last() {
+            Some(maintained) => self.candidate.has_text_of(call, maintained),
+            None => Ok(true),
+        }
     }
 
     /// Returns the version that already is this schema, with the id and the number asked for.

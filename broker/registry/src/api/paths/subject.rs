@@ -13,6 +13,13 @@ use crate::api::view::View;
 use crate::catalog::{Draft, Slot, Version};
 
 pub(in crate::api) fn look_up(call: &mut Call<'_>) -> Outcome {
+    if let Some(import) = call.foreign_import() {
+        let mut versions = visible(call, &import);
+        versions.retain(|version| call.may_use_import(version));
+        // With no usable version, the answer must not depend on those of others.
+        let found = if versions.is_empty() { None } else { find(call, &import, &versions)? };
+        return reply::json(&View::requested(call, found.ok_or_else(Failure::schema_not_found)?)?);
+    }
     let named = call.subject(GET)?;
     let mut failure = Failure::subject_not_found(&named);
     for subject in call.namesakes(&named) {

@@ -87,11 +87,28 @@ fn require_next_stage(version: &Version, is_permanent: bool) -> Outcome<()> {
 }
 
 fn find<'a>(call: &Call<'a>, shows_deleted: bool) -> Outcome<&'a Version> {
+    if let Some(import) = find_import(call, shows_deleted) {
+        return Ok(import);
+    }
     let (named, wanted) = (call.subject(GET)?, call.wanted()?);
     let catalog = call.catalog;
     let mut found = call.namesakes(&named).filter_map(|subject| wanted.of(catalog, &subject));
     let found = found.find(|it| shows_deleted || !it.is_deleted);
     found.ok_or_else(|| not_found(call, &named, wanted, shows_deleted))
+}
+
+/// Finds a version of a foreign import. The latest one is the latest that the caller may use.
+fn find_import<'a>(call: &Call<'a>, shows_deleted: bool) -> Option<&'a Version> {
+    let name = call.foreign_import()?;
+    let wanted = call.wanted().ok()?;
+    let is_wanted = |version: &&Version| match wanted {
+        Wanted::Latest => !version.is_deleted,
+        Wanted::Number(number) => {
+            version.place.version == number && (shows_deleted || !version.is_deleted)
+        }
+    };
+    let candidates = Vec::from_iter(call.catalog.versions(&name).filter(is_wanted));
+    candidates.into_iter().rfind(|version| call.may_use_import(version))
 }
 
 fn not_found(call: &Call<'_>, subject: &str, wanted: Wanted, shows_deleted: bool) -> Failure {

@@ -23,16 +23,23 @@ fn each_context_skips_ids_once_for_each_loss() {
     let mut registry = Registry::default();
     registry.register("a", &schema(1));
     registry.losses = 7;
-    assert_eq!(registry.register("a", &schema(2)), 700_002);
+    assert_eq!(registry.register("a", &schema(2)), 1_000_700_001);
     registry.compact_and_restart();
-    assert_eq!(registry.register("a", &schema(3)), 700_003);
-    assert_eq!(registry.register(":.x:a", &schema(1)), 700_001);
+    assert_eq!(registry.register("a", &schema(3)), 1_000_700_002);
+    assert_eq!(registry.register(":.x:a", &schema(1)), 1_000_700_001);
 }
 
 #[test]
 fn each_loss_has_its_own_ids_even_if_the_record_of_the_last_one_is_lost() {
     let first_id = |losses| Registry { losses, ..Registry::default() }.register("a", &schema(1));
-    assert_eq!([1, 2, i64::MIN].map(first_id), [100_001, 200_001, 100_000_001]);
+    assert_eq!([1, 2, i64::MIN].map(first_id), [1_000_100_001, 1_000_200_001, 1_100_000_001]);
+}
+
+#[test]
+fn the_ids_after_a_total_loss_are_above_those_of_an_import() {
+    let first_of_confluent_cloud = 100_001;
+    let id = Registry { losses: 1, ..Registry::default() }.register("a", &schema(1));
+    assert!(id > 1_000 * first_of_confluent_cloud, "{id}");
 }
 
 #[test]
@@ -45,8 +52,8 @@ fn an_unreadable_record_stops_changes_until_it_is_accepted() {
     assert_eq!(registry.ask("GET /sapwood/check")["readOnly"], true);
     assert_eq!(registry.ask("POST /sapwood/check")["readOnly"], false);
     registry.compact_and_restart();
-    assert_eq!(registry.register("a", &schema(2)), 100_002);
-    assert_eq!(registry.register(":.x:a", &schema(2)), 100_001);
+    assert_eq!(registry.register("a", &schema(2)), 1_000_100_001);
+    assert_eq!(registry.register(":.x:a", &schema(2)), 1_000_100_001);
 }
 
 #[derive(Clone, Debug)]

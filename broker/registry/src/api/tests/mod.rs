@@ -4,6 +4,7 @@ mod access;
 mod ids;
 mod limits;
 mod paths;
+mod settings;
 mod takeover;
 
 use std::collections::BTreeMap;
@@ -35,6 +36,16 @@ struct Registry {
 struct Grants(Option<Vec<(Operation, &'static str)>>);
 
 impl Rights for Grants {
+    fn is_denied(&self, _operation: Operation, _topic: &str) -> bool {
+        false
+    }
+
+    fn may_share_name(&self, _name: &str) -> bool {
+        self.0.iter().flatten().any(|(operation, _)| *operation == Operation::Write)
+    }
+
+    fn record_import(&self, _subject: &str) {}
+
     fn require(&self, operation: Operation, resource: Option<&str>) -> bool {
         self.may(operation, resource)
     }

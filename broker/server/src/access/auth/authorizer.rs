@@ -65,6 +65,24 @@ impl Authorizer {
         is_allowed || (!has_acl && self.allows_without_acl)
     }
 
+    /// Returns whether an entry denies the operation, which no other entry can then allow.
+    pub(crate) fn has_deny_entry(
+        acls: &Acls,
+        requester: Requester<'_>,
+        operation: Operation,
+        (resource, name): (ResourceType, &str),
+    ) -> bool {
+        acls.applicable_to(resource, name).any(|(_, entries)| {
+            let mut own =
+                entries.range(Some(requester.principal)).chain(entries.range(Some(ANY_USER)));
+            own.any(|entry| {
+                entry.permission == Permission::Deny
+                    && covers(entry.operation, operation)
+                    && covers_host(entry, requester.host)
+            })
+        })
+    }
+
     /// Returns whether the principal is in `super.users`.
     pub fn is_super_user(&self, principal: &str) -> bool {
         self.super_users.contains(principal)

@@ -47,6 +47,7 @@ impl Api for ApiVersionsRequest {
             if let Err(code) = check_expected_node(&request, cluster_id, node_id) {
                 return refused(code);
             }
+            call.peer.is_sapwood = name.as_str() == protocol::denial::SOFTWARE_NAME;
             let software = &call.broker.metrics.software;
             call.peer.software = Some(software.track(&call.peer.listener, name, version));
             call.peer.activity = None;

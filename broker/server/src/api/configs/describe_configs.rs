@@ -108,8 +108,10 @@ fn config(entry: Described, details: Details) -> DescribeConfigsResourceResult {
     } else {
         Vec::new()
     };
-    let documentation =
-        details.documentation.then(|| StrBytes::from_static_str(entry.documentation));
+    let documentation = details.documentation.then(|| match entry.no_effect {
+        Some(why) => format!("{}{}{why}", entry.documentation, protocol::NO_EFFECT).into(),
+        None => StrBytes::from_static_str(entry.documentation),
+    });
     let name = entry.prefixed_name.map(StrBytes::from_string);
     DescribeConfigsResourceResult::default()
         .with_name(name.unwrap_or_else(|| StrBytes::from_static_str(entry.name)))

@@ -1,5 +1,6 @@
 //! OffsetCommit (key 8): commits a group's offsets. Since version 10 a request names topics by id (KIP-848).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::{
@@ -42,7 +43,15 @@ impl Api for OffsetCommitRequest {
             return forward::to_coordinator(&call, copied(&request.group_id), request);
         }
         let (commit, refused) = commit(version, &request, &call.broker.image());
-        call_coordinator(&call, commit, move |reply| response(version, reply, refused))
+        let broker = Arc::clone(call.broker);
+        let connection = call.peer.address;
+        let group = commit.group.clone();
+        let start = broker.platform.clock.instant();
+        call_coordinator(&call, commit, move |reply| {
+            let end = broker.platform.clock.instant();
+            broker.coordinators.commit_waits.record(connection, group, start, end);
+            response(version, reply, refused)
+        })
     }
 }
 

@@ -11,8 +11,11 @@ use crate::Broker;
 use crate::scheduling::work_queue::WorkQueue;
 use crate::scheduling::{Account, Unpacking};
 
-/// The size of a response to a tenant without room. A larger first batch is returned anyway.
+/// The size of a response to a tenant without room. A larger first batch needs a permit.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
+
+/// That size once such responses have added up too. Every connection has room for it.
+const EXHAUSTED_BYTES_MAX: usize = 4 << 10;
 
 /// The interval at which abandoned fetch sessions are ended.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
@@ -21,7 +24,6 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct RecordResources {
     pub(crate) fetch_sessions: Sessions,
-    pub(crate) unpacking: Unpacking,
     /// The jobs that may decompress a large batch. They share one queue, which bounds their memory.
     pub(crate) decompressions: WorkQueue,
     /// The requests of clients before Kafka 0.11. Each job is short.
@@ -37,7 +39,6 @@ impl RecordResources {
         let small = unpacking.jobs_max(4 * SMALL_LEN_MAX);
         Self {
             fetch_sessions: Sessions::new(platform.random.fork()),
-            unpacking,
             decompressions: WorkQueue::new(&platform.workers, large),
             conversions: WorkQueue::new(&platform.workers, small),
             searches: WorkQueue::new(&platform.workers, large),
@@ -53,7 +54,23 @@ impl RecordResources {
     }
 }
 
-/// Returns how many bytes of records the next response to a tenant may have.
+/// Returns how many bytes of records the next response to a tenant may have without a
+/// [permit](Account::overcommit).
 pub(crate) fn affordable_bytes(account: &Account) -> usize {
-    account.room_for_records().max(SCARCE_BYTES_MAX)
+    // One response gets half of the room, so that it leaves some to the tenant's other clients.
+    let share = account.room_for_records() / 2;
+    if share >= SCARCE_BYTES_MAX {
+        share
+    } else if account.may_get_small_responses() {
+        SCARCE_BYTES_MAX
+    } else {
+        EXHAUSTED_BYTES_MAX
+    }
+}
+
+impl Broker {
+    /// Returns the limits for decompressing records, which follow the present budget.
+    pub(crate) fn unpacking(&self) -> Unpacking {
+        Unpacking::new(self.accounts.budget())
+    }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::{CreateTopics, NewTopic};
+use engine::controller::{ApiError, CreateTopics, NewTopic};
 use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
 use tracing::{info, warn};
@@ -22,16 +22,18 @@ const NAMED_MAX: usize = 10;
 const DEFAULT: i32 = -1;
 
 impl Broker {
-    /// Creates missing topics that a client has requested, with the default settings.
-    pub(crate) async fn auto_create(&self, names: Vec<TopicName>) {
+    /// Creates missing topics that a client has requested, with the default settings. Returns those that
+    /// the controller has refused.
+    pub(crate) async fn auto_create(&self, names: Vec<TopicName>) -> Vec<(String, ApiError)> {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
             TopicName::TRANSACTION_STATE => self.transactions_topic(),
             TopicName::SHARE_GROUP_STATE => self.share_state_topic(),
             _ => self.plain_topic(name),
         };
-        self.create(names.iter().map(new_topic).collect()).await;
+        let refused = self.create(names.iter().map(new_topic).collect()).await;
         self.await_hosted(names).await;
+        refused
     }
 
     /// Waits until this broker hosts the partitions of `names` that it should lead.
@@ -61,14 +63,16 @@ impl Broker {
     }
 
     /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands at once.
-    pub(crate) async fn create(&self, topics: Vec<NewTopic>) {
+    /// Returns those that the controller has refused.
+    pub(crate) async fn create(&self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let outcomes =
             match self.controller.submit(CreateTopics { topics, validate_only: false }).await {
                 Ok(outcomes) => outcomes,
                 Err(error) => {
                     let topics = listed(names.iter());
-                    return warn!(topics, %error, "cannot create topics on first use");
+                    warn!(topics, %error, "cannot create topics on first use");
+                    return Vec::new();
                 }
             };
         let mut created = Vec::new();
@@ -78,16 +82,17 @@ impl Broker {
                 Ok(_) => created.push(name),
                 // Another client created it first.
                 Err(refusal) if refusal.code == ErrorCode::TopicAlreadyExists => {}
-                Err(refusal) => refused.push((name, refusal)),
+                Err(refusal) => refused.push((name.clone(), refusal)),
             }
         }
         if !created.is_empty() {
             info!(topics = listed(created.into_iter()), "created topics on first use");
         }
         if let Some((_, refusal)) = refused.first() {
-            let topics = listed(refused.iter().map(|(name, _)| *name));
+            let topics = listed(refused.iter().map(|(name, _)| name));
             warn!(topics, %refusal, "cannot create topics on first use");
         }
+        refused
     }
 
     /// Returns the topic for committed offsets. It is compacted and kept forever, and has the configured number of partitions.

@@ -148,8 +148,21 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
             to_response(&broker, &broker.image(), &listener, version, requested, allowed)
         });
     }
+    let activity = call.peer.activity();
     Stage::running(async move {
-        broker.auto_create(missing).await;
+        let refused = broker.auto_create(missing).await;
+        // The response has only an error code, so the verdict has to tell the cause.
+        if let Some(activity) = activity {
+            let now = broker.platform.clock.instant();
+            for (topic, error) in refused.iter().take(NAMED_MAX) {
+                broker.access.refusals.note_failed_creation(
+                    &activity.name,
+                    topic,
+                    &error.message,
+                    now,
+                );
+            }
+        }
         to_response(&broker, &broker.image(), &listener, version, requested, allowed)
     })
 }

@@ -12,6 +12,7 @@ use engine::partition::{Circumstances, Offload, Policy, Reason};
 use protocol::ErrorCode;
 use protocol::extension::{FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
+use protocol::system_topics::SystemTopic;
 use storage::log::SegmentAge;
 use tracing::{debug, info, warn};
 
@@ -33,8 +34,8 @@ impl Partitions {
         let deletes = config.cleanup_policy.delete;
         let set = |value: i64| (deletes && value >= 0).then_some(value);
         let is_own = || {
-            let own = [protocol::zookeeper::LOG_TOPIC, &self.config().audit.audit_log_topic];
-            name.is_internal() || own.contains(&name.as_str())
+            SystemTopic::named(name).is_some()
+                || name.as_str() == self.config().audit.audit_log_topic
         };
         Policy {
             deletes,

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | spare | preallocated space, and the files of deleted segments | the upkeep of each log dir frees it |
 //! | trashed | deleted topics | the trash purges the oldest |
-//! | needed | the segments of live topics | writes are refused |
+//! | needed | the segments of live topics | writes are refused, and segments are rewritten without their deleted records |
 //!
 //! Each kind yields to those below it, so a tenant is never refused for space that the broker can free.
 //!
@@ -54,6 +54,8 @@ struct Account {
     preallocated: u64,
     /// The logs with preallocated space.
     preallocating: BTreeSet<TopicPartition>,
+    /// The logs whose oldest segment has deleted records.
+    trimmed: BTreeSet<TopicPartition>,
 }
 
 impl Partitions {
@@ -149,12 +151,16 @@ impl StorageLedger {
                 account.needed -= old.needed_bytes;
                 account.preallocated -= old.preallocated_bytes;
                 account.preallocating.remove(id);
+                account.trimmed.remove(id);
             }
             if let Some(new) = new {
                 account.logs += 1;
                 account.needed += new.needed_bytes;
                 account.preallocated += new.preallocated_bytes;
                 account.preallocating.extend((new.preallocated_bytes > 0).then(|| id.clone()));
+                if new.has_deleted_records {
+                    account.trimmed.insert(id.clone());
+                }
             }
         }
         limits.into_iter().map(|(entity, _)| entity).collect()
@@ -193,6 +199,10 @@ impl StorageLedger {
         let mut topics = BTreeSet::new();
         for entity in changed {
             let Some(account) = self.accounts.get(&entity) else { continue };
+            if account.needed as f64 >= account.limit && !account.trimmed.is_empty() {
+                topics.extend(account.trimmed.iter().map(|id| id.topic.clone()));
+                self.exceeded.insert(entity.clone());
+            }
             let pending = pending.remove(&entity).unwrap_or_default();
             let spare = account.preallocated + pending.iter().map(|(_, bytes)| bytes).sum::<u64>();
             if spare > 0 && (account.needed + account.trashed + spare) as f64 > account.limit {

@@ -1,4 +1,4 @@
-//! Reclaiming: a full disk rewrites the oldest segment of a partition without its deleted records. Otherwise, only whole segments leave
+//! Reclaiming: a full disk or an exceeded quota rewrites the oldest segment of a partition without its deleted records. Otherwise, only whole segments leave
 //! the disk. A trim cannot be undone, so the broker also predicts what both will free.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use protocol::extension::{PlannedTrim, TrimEffect};
 use protocol::ids::{Offset, PartitionIndex, TopicId};
 use storage::disk::Disk;
-use storage::log::SharedSegment;
+use storage::log::{Footprint, SharedSegment};
 
 use crate::logs::Partitions;
 use crate::logs::damage::repair::swap_in;
@@ -23,6 +23,29 @@ fn is_rewritten(live: &Range<u64>, free: u64) -> bool {
     live.start >= RECLAIMED_MIN && live.end - live.start <= free / 2
 }
 
+/// The reason to rewrite a segment.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Shortage {
+    FullDisk,
+    /// The topic has exceeded a storage quota, against which its deleted records count.
+    Quota,
+}
+
+impl Shortage {
+    /// Returns whether it justifies rewriting a segment of which only the `live` bytes remain.
+    fn justifies(self, live: &Range<u64>, free: u64) -> bool {
+        let live_bytes = live.end - live.start;
+        match self {
+            Self::FullDisk => is_rewritten(live, free),
+            // A tenant can repeat this at will, so each copied byte must free a tenth of one.
+            Self::Quota => {
+                live.start >= (live_bytes / 10).max(Footprint::BLOCK_BYTES)
+                    && live_bytes <= free / 2
+            }
+        }
+    }
+}
+
 /// The effect of a trim on a replica, and the segment that would keep deleted records, with its live bytes.
 struct Prediction {
     effect: TrimEffect,
@@ -30,15 +53,15 @@ struct Prediction {
 }
 
 impl Partitions {
-    /// Frees the deleted records in the oldest segment of a partition on a full disk, if its other records fit into half of the free
+    /// Frees the deleted records in the oldest segment of a partition, if its other records fit into half of the free
     /// space. The active segment needs two calls. Returns `None` if it does nothing.
-    pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>) -> Option<()> {
+    pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>, shortage: Shortage) -> Option<()> {
         let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
         let mut log = partition.log_mut();
         let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
         let live = oldest.live_bytes().ok()?;
         let free = log.disk().free_bytes(log.dir()).ok()?;
-        if !is_rewritten(&live, free) {
+        if !shortage.justifies(&live, free) {
             return None;
         }
         if !oldest.is_sealed() {

@@ -10,6 +10,7 @@ use protocol::ids::TimestampMs;
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
+use super::reclaim::Shortage;
 use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
@@ -37,7 +38,7 @@ pub(in crate::logs) async fn manage_space(
             partitions.delete_old_segments(log_dir);
             if is_full {
                 for hosted in partitions.registry.partitions_in(log_dir) {
-                    partitions.reclaim(&hosted);
+                    partitions.reclaim(&hosted, Shortage::FullDisk);
                 }
             }
         };
@@ -50,7 +51,10 @@ pub(in crate::logs) async fn manage_space(
             let hosted = partitions.registry.topics();
             let chosen = topics.iter().filter_map(|name| hosted.by_name(name));
             let chosen = chosen.flat_map(|topic| topic.partitions.iter().flatten());
-            chosen.filter(|it| it.log_dir() == log_dir).for_each(|it| release_preallocated(it));
+            for hosted in chosen.filter(|hosted| hosted.log_dir() == log_dir) {
+                release_preallocated(hosted);
+                partitions.reclaim(hosted, Shortage::Quota);
+            }
         };
         partitions.round(release).await;
     }

@@ -10,7 +10,7 @@ use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
-use super::{ALLOWANCE, Arrival, Connection, SMALL_BUFFER};
+use super::{Arrival, Connection, SMALL_BUFFER};
 
 /// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
 /// sizes, and newly allocated memory costs a page fault for each page.
@@ -19,7 +19,7 @@ const BUFFER_KEPT: Duration = Duration::from_secs(1);
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Makes space for the next read. Returns `false` if the connection must wait for room; then `cx` is woken later.
     pub(super) fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
-        if let Some(len) = self.frames.announced().filter(|len| *len > SMALL_BUFFER) {
+        if let Some(len) = self.frames.announced().filter(|len| *len > self.uncharged_input()) {
             return self.poll_large_buffer(len, cx);
         }
         let _ = self.frames.space();
@@ -33,9 +33,27 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         true
     }
 
+    /// Returns how many bytes the connection may read before it has to reserve room.
+    pub(super) fn uncharged_input(&self) -> usize {
+        SMALL_BUFFER.min(self.memory.allowance())
+    }
+
+    /// Returns the most that the next read may take.
+    pub(super) fn read_len_max(&self) -> usize {
+        let uncharged = self.uncharged_input();
+        let end = match self.frames.announced() {
+            // Bytes beyond the end of this request may have to be moved within the buffer.
+            Some(len) => len + uncharged,
+            // A larger buffer has been paid for.
+            None if uncharged == SMALL_BUFFER || self.buffer_bytes > 0 => usize::MAX,
+            None => uncharged,
+        };
+        end.saturating_sub(self.frames.buffered()).max(uncharged)
+    }
+
     fn poll_large_buffer(&mut self, len: usize, cx: &mut Context<'_>) -> bool {
         // The surplus pays for the decoded form of most requests, which then need not wait a second time.
-        let whole = len + ALLOWANCE;
+        let whole = len + self.memory.allowance();
         if whole > self.buffer_bytes {
             if self.has_spare_buffer() && !self.try_room(whole) {
                 self.shrink_buffer();
@@ -74,7 +92,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     pub(super) fn large_buffer_bytes(&self) -> usize {
         let bytes = self.frames.reserved();
-        if bytes > SMALL_BUFFER { bytes } else { 0 }
+        if bytes > self.uncharged_input() { bytes } else { 0 }
     }
 
     /// Keeps only the bytes that have arrived.
@@ -99,7 +117,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     pub(super) fn release_buffer(&mut self) {
-        self.frames = FrameDecoder::new(self.limits.frames(self.requests.is_authenticated()));
+        let limits = self.limits.frames(self.requests.is_authenticated());
+        self.frames = FrameDecoder::with_first_room(limits, self.uncharged_input());
         self.buffer_bytes = 0;
         self.kept_until = None;
         self.settle();

@@ -4,6 +4,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
 use super::{Closed, Connection, REVIEW_INTERVAL, SMALL_BUFFER};
+use crate::scheduling::OvercommitPermit;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Gives up what the connection need not hold, and plans the next review. Returns an error if the connection must end.
@@ -12,7 +13,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if is_held_up && let Some(arrival) = &mut self.arrival {
             arrival.excuse(now);
         }
-        let surplus_due = self.memory.surplus_response_since().map(|since| since + REVIEW_INTERVAL);
+        let has_permit = self.outbox.permits().next().is_some();
+        let surplus_since = self.memory.surplus_response_since().filter(|_| !has_permit);
+        let surplus_due = surplus_since.map(|since| since + REVIEW_INTERVAL);
         if self.is_stalled(now) || surplus_due.is_some_and(|due| due <= now) {
             self.memory.account(&*self.requests).report_closing(now);
             return Err(Closed::Stalled);
@@ -45,7 +48,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             Some(arrival) => arrival.is_late(now) && self.memory.keeps_other_tenants_waiting(),
             None => self.memory.has_overstayed(now),
         };
+        // A response with a permit may take any time, but not rest while others wait for one. The
+        // timeout is long, because a socket becomes writable only after a megabyte or so is read.
+        let keeps_permit_unused = self.active_at + self.limits.request <= now
+            && self.outbox.permits().any(OvercommitPermit::blocks_others);
         has_had_its_turn
+            || keeps_permit_unused
             || self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
     }
 
@@ -57,10 +65,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             && self.frames.buffered() <= SMALL_BUFFER
     }
 
-    /// Returns the time since which the connection keeps memory from others. Progress does not excuse an overdraft, or a trickle could
-    /// keep it for ever.
+    /// Returns the time since which the connection keeps memory from others without progress. Only
+    /// a transfer is progress for an overdraft, or small requests could keep it for ever.
     fn stalled_since(&self) -> Option<Instant> {
-        self.memory.blocks_others_since().or(self.withholds_memory().then_some(self.active_at))
+        let is_transferring = self.arrival.is_some() || !self.outbox.is_empty();
+        match self.memory.blocks_others_since() {
+            Some(since) if is_transferring => Some(since.max(self.active_at)),
+            Some(since) => Some(since),
+            None => self.withholds_memory().then_some(self.active_at),
+        }
     }
 
     /// Returns whether it holds memory beyond its tenant's room, other than requests that wait for the broker, such as a JoinGroup.

@@ -53,10 +53,10 @@ async fn serve(node: &Node, stream: DuplexStream) -> Closed {
     let counts = ConnectionCounts::new(|_| ConnectionLimits {
         total: 1,
         per_ip: 1,
-        descriptors: 1,
-        memory: usize::MAX,
+        files: usize::MAX,
+        memory_bytes: usize::MAX,
     });
-    let permit = counts.enter(address.ip()).expect("a slot is free");
+    let permit = counts.enter(address.ip(), 1, false).expect("a slot is free");
     let peer = ClientConnection::new(address, "PLAINTEXT".into(), Arc::default());
     let (origin, logins) = (peer.origin(), broker.accounts().of(&peer.tenant()));
     let requests = Box::new((Dispatcher::new(Arc::clone(broker)), peer));

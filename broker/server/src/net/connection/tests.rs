@@ -73,10 +73,10 @@ fn serve_at_cost_of(
     let counts = ConnectionCounts::new(move |_| ConnectionLimits {
         total: slots,
         per_ip: slots,
-        descriptors: slots,
-        memory: usize::MAX,
+        files: usize::MAX,
+        memory_bytes: usize::MAX,
     });
-    let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST)).expect("a slot is free");
+    let permit = counts.enter(IpAddr::V4(Ipv4Addr::LOCALHOST), 1, false).expect("a slot is free");
     let origin = Origin::new(Ipv4Addr::LOCALHOST.into());
     let (shutdown, stopping) = watch::channel(false);
     let connection = Connection::new(

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use protocol::extension::Limit;
 use tokio::time::Instant;
 use tracing::warn;
 
 use super::Account;
+use crate::scheduling::limit_refusals::Usage;
 use crate::telemetry::Choice;
 use crate::telemetry::choices::Holding;
 
@@ -34,7 +36,7 @@ impl Account {
             holdings = %self.holdings(),
             largest_tenant = ?largest.tenant(),
             largest_holdings = %largest.holdings(),
-            budget = accounts.budget,
+            budget = accounts.budget(),
             "paused a connection for lack of memory; see `sapwood client list --all -o wide`, or raise client.memory.max.bytes"
         );
     }
@@ -42,14 +44,28 @@ impl Account {
     /// Warns, now and then, that a connection of this tenant is closed for the memory that it holds.
     pub(crate) fn report_closing(&self, now: Instant) {
         let accounts = &self.0.accounts;
+        self.record_refusal(Limit::Requests, self.total(), accounts.budget() / 2);
         if is_due(&accounts.warnings.closing, now) {
             warn!(
                 tenant = ?self.tenant(),
                 holdings = %self.holdings(),
-                budget = accounts.budget,
+                budget = accounts.budget(),
                 "closed a slow connection that held scarce memory; check the client, or raise client.memory.max.bytes"
             );
         }
+    }
+
+    /// Records that the tenant has no room for a share session, or for a partition of one.
+    pub(crate) fn record_session_refusal(&self) {
+        let (kept, free) = self.kept_and_free(0);
+        self.record_refusal(Limit::Sessions, kept, (kept + free) / 3);
+    }
+
+    /// Records that the tenant was refused, because it needs `used` bytes and may have `max`.
+    pub(crate) fn record_refusal(&self, limit: Limit, used: usize, max: usize) {
+        let accounts = &self.0.accounts;
+        let tenant = self.tenant().clone();
+        accounts.refusals.record(Usage { limit, tenant, used, max, setting: accounts.budget() });
     }
 
     fn holdings(&self) -> String {

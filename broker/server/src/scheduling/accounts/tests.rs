@@ -64,19 +64,28 @@ fn unsent_records_leave_room_for_requests() {
 }
 
 #[test]
-fn windows_leave_room_for_the_groups_of_their_tenant() {
+fn windows_leave_room_for_the_sessions_of_their_tenant() {
     let (_, [ada, _]) = accounts();
     let _windows = Vec::from_iter(std::iter::from_fn(|| ada.try_keep(Holding::Windows, 10)));
     assert_eq!(ada.held(Holding::Windows), 320);
-    assert!(ada.can_spare(Holding::Coordinators, 80));
+    assert!(ada.can_spare(Holding::Sessions, 80));
 }
 
 #[test]
-fn a_tenant_without_room_has_a_limited_margin() {
+fn stored_state_takes_no_room_from_requests_or_sessions() {
     let (_, [ada, _]) = accounts();
-    let _sessions = ada.charge(Holding::Sessions, 400);
-    assert!(!ada.can_keep(1));
-    assert!(ada.can_keep_in_margin(80) && !ada.can_keep_in_margin(81));
+    let _groups = ada.charge(Holding::Coordinators, 900);
+    assert!(ada.has_room(600) && ada.can_keep(400));
+}
+
+#[test]
+fn a_new_budget_applies_at_once_and_leaves_no_remainder() {
+    let (accounts, [ada, _]) = accounts();
+    let excess = ada.charge(Holding::Responses, 1000);
+    accounts.set_budget(4000);
+    assert!(ada.has_room(1000));
+    drop(excess);
+    assert_eq!(accounts.free(), 4000);
 }
 
 #[test]

@@ -4,11 +4,12 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::Acl;
-use protocol::acl::{ANY, Operation, Permission, ResourceType};
+use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 
 use super::resources::ResourceArgs;
 use super::{operation, principal, table};
 use crate::brokers::BrokerArgs;
+use crate::commands::queue::DEAD_LETTER_PREFIX;
 use crate::failure::{Failure, Outcome};
 use crate::output::OutputArgs;
 
@@ -30,6 +31,14 @@ pub struct Create {
     /// All operations that are needed to consume the topics as a member of the groups
     #[arg(long, conflicts_with = "operation")]
     consumer: bool,
+    /// All operations on the topics, schemas, groups and transactional ids whose names begin with this prefix, and on their dead-letter topics
+    #[arg(
+        long,
+        value_name = "PREFIX",
+        value_parser = prefix,
+        conflicts_with_all = ["operation", "producer", "consumer", "ResourceArgs"]
+    )]
+    owner: Vec<String>,
     #[command(flatten)]
     resources: ResourceArgs,
     /// Address of the client, or a range such as 10.0.0.0/8
@@ -69,6 +78,25 @@ impl Create {
         let grantees = allowed.chain(self.deny.iter().map(|user| (user, Permission::Deny)));
         let mut acls = Vec::new();
         for (principal, permission) in grantees {
+            for prefix in &self.owner {
+                // The subjects of the schema registry follow the ACLs of their topics.
+                for (resource, name) in [
+                    (ResourceType::Topic, prefix.clone()),
+                    (ResourceType::Topic, format!("{DEAD_LETTER_PREFIX}{prefix}")),
+                    (ResourceType::Group, prefix.clone()),
+                    (ResourceType::TransactionalId, prefix.clone()),
+                ] {
+                    acls.push(Acl {
+                        resource,
+                        name,
+                        pattern: PatternType::Prefixed,
+                        principal: principal.clone(),
+                        host: self.host.clone(),
+                        operation: Operation::All,
+                        permission,
+                    });
+                }
+            }
             for (resource, name) in self.resources.named() {
                 acls.extend(self.operations(resource).into_iter().map(|operation| Acl {
                     resource,
@@ -99,4 +127,12 @@ impl Create {
         }
         operations
     }
+}
+
+/// Parses the value of `--owner`. ACLs have no wildcards, so a star would match nothing.
+fn prefix(text: &str) -> Result<String, &'static str> {
+    if text.is_empty() || text.contains('*') {
+        return Err("give the beginning of the names without a star, such as team-a.");
+    }
+    Ok(text.to_owned())
 }

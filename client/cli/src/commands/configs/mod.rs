@@ -10,6 +10,7 @@ use client::settings::Settings;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing};
 use crate::parse::setting;
+use crate::terminal::note;
 
 pub(super) use verbs::{Config, Owner};
 
@@ -102,7 +103,21 @@ pub(super) async fn change(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     admin.alter_configs(resource, changes, dry_run).await?;
+    warn_without_effect(admin, resource, changes).await;
     print_changes(resource, changes, dry_run, out)
+}
+
+/// Warns of the keys that the broker accepts only because Kafka's tools send them.
+pub(super) async fn warn_without_effect(admin: &Admin, resource: &Resource, changes: &[Change]) {
+    let set = changes.iter().filter(|(_, change)| *change != ConfigChange::Delete);
+    let keys: Vec<&str> = set.map(|(key, _)| key.as_str()).collect();
+    if keys.is_empty() {
+        return;
+    }
+    // The change has succeeded, even if this user may not describe the settings.
+    for (key, why) in admin.configs_without_effect(resource, &keys).await.unwrap_or_default() {
+        note(format!("warning: {key} has no effect: {why}"));
+    }
 }
 
 /// Prints changes that were made, or would be.

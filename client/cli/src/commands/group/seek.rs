@@ -9,7 +9,6 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
 use client::admin::{Admin, CommittedOffset, GroupOffsets};
-use client::cluster::TopicSelection;
 use client::error::Kind;
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicPartition};
@@ -17,6 +16,7 @@ use protocol::ids::{Offset, TopicPartition};
 use super::plan::{Move, Target, plan, read_file};
 use crate::args::{OffsetArg, PartitionsArg};
 use crate::brokers::BrokerArgs;
+use crate::commands::topic::require;
 use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, counted};
@@ -142,13 +142,15 @@ impl Seek {
                 Target::Offsets(offsets) => offsets.keys().cloned().collect(),
                 Target::To(_) | Target::Shift(_) => prior.keys().cloned().collect::<Vec<_>>(),
             };
-            return match known.is_empty() {
-                false => Ok(known),
-                true => Err(Failure::missing(format!("group \"{}\" has no offsets", self.group))
-                    .advise("select topics with --topics")),
-            };
+            if known.is_empty() {
+                return Err(Failure::missing(format!("group \"{}\" has no offsets", self.group))
+                    .because("it has committed none in the topics that you may describe")
+                    .advise("select topics with --topics"));
+            }
+            return Ok(known);
         }
-        let view = admin.cluster().refresh(TopicSelection::All).await?;
+        let names = Vec::from_iter(self.topics.iter().map(|argument| argument.topic().clone()));
+        let view = require(admin.cluster(), &names).await?;
         let mut wanted = Vec::new();
         for argument in &self.topics {
             let partitions =

@@ -28,7 +28,7 @@ const BACKOFF_MAX: &str = "share.redelivery.backoff.max.ms";
 const BACKOFF_MS: u64 = 1_000;
 const BACKOFF_MAX_MS: u64 = 300_000;
 /// The default of `errors.deadletterqueue.topic.name.prefix`.
-const PREFIX: &str = "dlq.";
+pub(crate) const DEAD_LETTER_PREFIX: &str = "dlq.";
 
 /// Values of group settings, by their keys.
 type Values = BTreeMap<String, String>;
@@ -283,5 +283,5 @@ async fn prefix(admin: &Admin) -> String {
         let settings = Settings::of(admin, broker).await.ok()?;
         settings.value("errors.deadletterqueue.topic.name.prefix").map(str::to_owned)
     };
-    read.await.filter(|prefix| !prefix.is_empty()).unwrap_or_else(|| PREFIX.to_owned())
+    read.await.filter(|prefix| !prefix.is_empty()).unwrap_or_else(|| DEAD_LETTER_PREFIX.to_owned())
 }

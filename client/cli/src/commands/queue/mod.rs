@@ -11,6 +11,8 @@ use clap::Subcommand;
 
 use crate::failure::Failure;
 
+pub(super) use create::DEAD_LETTER_PREFIX;
+
 /// Create queues, and replay their dead letters.
 #[derive(Debug, Subcommand)]
 pub enum Queue {

@@ -170,7 +170,10 @@ fn refusal(status: u16, code: i32, message: &str) -> Failure {
     let failure = match code {
         VERSION_NOT_FOUND => failure.advise("`sapwood schema list --versions` lists the versions"),
         REFERENCED => failure.advise("delete the schemas that refer to it first"),
-        _ => failure,
+        _ => match crate::denials::registry_advice(message) {
+            Some(advice) => failure.advise(advice),
+            None => failure,
+        },
     };
     failure.with_exit(match status {
         401 | 403 => Exit::Denied,

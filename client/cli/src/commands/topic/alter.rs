@@ -52,6 +52,9 @@ impl Alter {
         let view = require(admin.cluster(), &topics).await?;
         let all = Vec::from_iter(topics.iter().map(|name| Resource::Topic(name.to_string())));
         retention::confirm_loss(&admin, &all, &changes, self.confirm, &self.brokers, out).await?;
+        if let Some(first) = all.first() {
+            configs::warn_without_effect(&admin, first, &changes).await;
+        }
         let mut outcome = Outcome::default();
         for resources in all.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
             for (resource, changed) in resources

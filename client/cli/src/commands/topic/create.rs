@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{Admin, CreatedTopic, NewTopic};
+use client::admin::{Admin, CreatedTopic, NewTopic, Resource};
 use client::cluster::TopicSelection;
 use client::error::Error;
 use client::warnings::{Facts, Replication, Topic};
@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 
 use super::assignment::Assignment;
 use crate::brokers::BrokerArgs;
+use crate::commands::configs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 use crate::parse::setting;
@@ -73,6 +74,10 @@ impl Create {
             }
         }
         out.flush()?;
+        if let Some(first) = self.topics.first() {
+            let changes = configs::changes(&self.configs, &[]);
+            configs::warn_without_effect(&admin, &Resource::Topic(first.clone()), &changes).await;
+        }
         warn_of_single_replicas(&admin, single).await;
         outcome.done()
     }

@@ -14,7 +14,7 @@ use super::{Selection, facts, uploads, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
 use crate::commands::verdict::Collected;
-use crate::failure::{Failure, Outcome};
+use crate::failure::{Exit, Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 
 /// The arguments.
@@ -117,8 +117,15 @@ impl Describe {
             page = uploads::add_to(page.part("partitions", partitions?), topic, &uploaded);
         }
         if !self.partitions {
-            let all = configs::of(admin, Resource::Topic(topic.name.to_string())).await?;
-            page = page.part("configs", configs::listing(self.shown(&all)));
+            match configs::of(admin, Resource::Topic(topic.name.to_string())).await {
+                Ok(all) => page = page.part("configs", configs::listing(self.shown(&all))),
+                // Producers and consumers need no permission for the settings, and can still see
+                // the partitions.
+                Err(failure) if failure.exit() == Exit::Denied && !self.configs => {
+                    outcome.failed(failure.so("the output is incomplete"));
+                }
+                Err(failure) => return Err(failure),
+            }
         }
         Ok(page)
     }

@@ -12,6 +12,7 @@ use protocol::ids::TopicName;
 use tokio::sync::mpsc;
 
 use super::facts::TopicConfigs;
+use super::produce::RECORD_BYTES_MAX;
 use super::produce::deliveries::Deliveries;
 use super::{name, require};
 use crate::args::Codec;
@@ -130,6 +131,8 @@ impl Load {
         let mut options = ProducerOptions {
             batch_bytes: limit.min(BATCH_BYTES),
             request_bytes: 16 << 20,
+            record_bytes: RECORD_BYTES_MAX,
+            buffer_bytes: RECORD_BYTES_MAX,
             ..ProducerOptions::default()
         };
         self.brokers.settings()?.apply_to_producer(&mut options);

@@ -89,7 +89,7 @@ impl FetchContext {
             let records = &self.broker.records;
             let mut round = account.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
-                let len_max = records.unpacking.held_len_max().min(UNPACKED_LEN_MAX);
+                let len_max = self.broker.unpacking().held_len_max().min(UNPACKED_LEN_MAX);
                 let convert = move || round.convert_large(len_max);
                 round = account.run(&records.decompressions, convert).await;
             }

@@ -7,17 +7,36 @@ use storage::log::ReadPlan;
 
 use super::results::Records;
 use super::{Attempt, FetchContext};
-use crate::api::records::resources::affordable_bytes;
 use crate::logs::reads;
 use crate::logs::reads::joined;
+use crate::scheduling::Charge;
 use crate::telemetry::choices::Holding;
 
 impl FetchContext {
-    pub(super) fn affordable_limits(&self) -> FetchLimits {
+    /// Returns the limits of the request, for a response with at most `bytes_max` of records.
+    pub(super) fn limits_within(&self, bytes_max: usize) -> FetchLimits {
         let mut limits = self.limits;
-        limits.bytes_max = limits.bytes_max.min(affordable_bytes(&self.account));
+        limits.bytes_max = limits.bytes_max.min(bytes_max);
         limits.bytes_min = limits.bytes_min.min(limits.bytes_max);
         limits
+    }
+
+    /// Waits until the tenant may have the records of an attempt whose first batch exceeds its
+    /// room. If that takes too long, the result has no records, and the client fetches again.
+    pub(super) async fn await_overcommit(&mut self, mut attempt: Attempt) -> Attempt {
+        let bytes = attempt.charged_bytes();
+        attempt.release_records();
+        // A conversion makes several attempts, and must not wait for its own permit.
+        self.overcommit = None;
+        let Some(permit) = self.account.overcommit(bytes).await else { return attempt };
+        let mut repeated = self.attempt_within(attempt.affordable_bytes);
+        // Another partition may come first now, with an even larger batch.
+        if repeated.charged_bytes() > permit.bytes() {
+            repeated.release_records();
+        } else {
+            self.overcommit = Some(permit);
+        }
+        repeated
     }
 
     /// Takes the records if they are in the page cache, and otherwise leaves them to [`Self::load_cold`].
@@ -93,6 +112,17 @@ impl FetchContext {
 }
 
 impl Attempt {
+    /// Returns the size of its records, including those that have yet to be read.
+    fn charged_bytes(&self) -> usize {
+        let read = self.results.iter().filter_map(|result| result.outcome.as_deref().ok());
+        read.filter_map(|records| records.memory.as_ref()).map(Charge::bytes).sum()
+    }
+
+    /// Returns whether its first batch exceeds the room of its tenant.
+    pub(super) fn needs_overcommit(&self) -> bool {
+        self.charged_bytes() > self.affordable_bytes
+    }
+
     /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns whether there were any.
     pub(super) fn release_records(&mut self) -> bool {
         let mut had_records = false;

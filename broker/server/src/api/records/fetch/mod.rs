@@ -41,13 +41,14 @@ use self::response::Responder;
 use self::results::{PartitionResult, Records};
 use super::fetch_sessions::{Key, PassId, Terms};
 use super::leader_hints;
+use super::resources::affordable_bytes;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::api::meter::{Meter, Payer};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::ready_list::Subscription;
-use crate::scheduling::Account;
+use crate::scheduling::{Account, OvercommitPermit, PermitSlot};
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
 const DEDUPLICATE_ABOVE: usize = 1_000;
@@ -134,6 +135,8 @@ impl Api for FetchRequest {
             responder,
             meter: meter.clone(),
             account,
+            overcommit: None,
+            permit_slot: call.peer.permit_slot.clone(),
             activity: call.peer.activity(),
         };
         let stage = match Format::of_fetch(version) {
@@ -166,6 +169,9 @@ struct FetchContext {
     responder: Responder,
     meter: Option<Meter>,
     account: Account,
+    /// The permit for records beyond the room of the tenant.
+    overcommit: Option<OvercommitPermit>,
+    permit_slot: PermitSlot,
     activity: Option<Arc<Activity>>,
 }
 
@@ -174,6 +180,8 @@ struct Attempt {
     results: Vec<PartitionResult>,
     /// Identifies the pass in the session, if there is one.
     pass: PassId,
+    /// The bytes of records for which the tenant had room.
+    affordable_bytes: usize,
     /// True if there is enough data for a response.
     is_enough: bool,
     /// True if it has no records, but some are on their way from the store.
@@ -197,7 +205,8 @@ struct Visits<'a> {
 impl FetchContext {
     fn first_attempt(mut self) -> Stage<FetchResponse> {
         let mut attempt = self.attempt();
-        if attempt.is_enough && attempt.results.iter().all(PartitionResult::is_resident) {
+        let is_resident = attempt.results.iter().all(PartitionResult::is_resident);
+        if attempt.is_enough && is_resident && !attempt.needs_overcommit() {
             return Stage::Ready(self.respond(attempt));
         }
         // The rest runs only after the connection's earlier requests, which a consumer can delay at will.
@@ -226,17 +235,24 @@ impl FetchContext {
                 attempt = self.attempt();
             }
         }
+        if attempt.needs_overcommit() {
+            attempt = Box::pin(self.await_overcommit(attempt)).await;
+        }
         self.load_cold(&mut attempt).await;
         attempt
     }
 
     /// Plans a read of every requested partition or, in a session, of those that may have something to report.
     fn attempt(&mut self) -> Attempt {
+        self.attempt_within(affordable_bytes(&self.account))
+    }
+
+    fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
         let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
         let mut visits = Visits {
             topics: &topics,
             image: &image,
-            pass: FetchPass::new(self.affordable_limits()),
+            pass: FetchPass::new(self.limits_within(affordable_bytes)),
             results: Vec::new(),
             pauses: BTreeMap::new(),
             has_revoked: false,
@@ -268,6 +284,7 @@ impl FetchContext {
         Attempt {
             results,
             pass: pass_id,
+            affordable_bytes,
             needs_store,
             is_enough: (self.wait.is_zero() && !needs_store) || has_revoked || pass.is_enough(),
             resumes_in: pauses.into_values().filter(|pause| !pause.is_zero()).min(),
@@ -441,6 +458,9 @@ impl FetchContext {
     }
 
     fn respond(&mut self, mut attempt: Attempt) -> FetchResponse {
+        if let Some(permit) = self.overcommit.take() {
+            self.permit_slot.put(permit);
+        }
         self.load_aborted(&mut attempt);
         self.count(&attempt);
         let mut response = self.responder.respond(self.limits.reader, attempt);

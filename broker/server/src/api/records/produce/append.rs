@@ -207,7 +207,8 @@ impl ProduceContext {
         }
         // The refusal must expire, even if nothing is ever appended.
         hosted.note_change();
-        let message = "the client's producer ids have used up its part of client.memory.max.bytes; reuse producers, or raise the limit";
+        let message =
+            "the client's producer ids and groups have used up its part of client.memory.max.bytes";
         Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
     }
 

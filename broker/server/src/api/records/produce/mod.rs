@@ -233,7 +233,7 @@ impl ProduceContext {
             self.check_schemas_writable()?;
         }
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
-        let unpacking = self.broker.records.unpacking;
+        let unpacking = self.broker.unpacking();
         let rules = produce_rules(&topic.config(), self.version, self.broker.date(), unpacking);
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, unpacked_left)?;

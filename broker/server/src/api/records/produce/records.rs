@@ -34,10 +34,12 @@ pub(super) struct Refused {
 }
 
 impl Refused {
-    /// Returns the cause of INVALID_RECORD. That error has many causes, and few clients log its message.
+    /// Returns the cause of INVALID_RECORD or KAFKA_STORAGE_ERROR. These have many causes, and few clients log their messages.
     pub(super) fn fault(&self) -> Option<&str> {
         let of_record = self.records.first().map(|it| it.message.as_str());
-        of_record.or(self.message.as_deref()).filter(|_| self.code == ErrorCode::InvalidRecord)
+        let is_ambiguous =
+            matches!(self.code, ErrorCode::InvalidRecord | ErrorCode::KafkaStorageError);
+        of_record.or(self.message.as_deref()).filter(|_| is_ambiguous)
     }
 
     /// Adds the name of the link and the address of its source, if a linked partition has refused the records.

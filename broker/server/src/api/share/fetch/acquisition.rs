@@ -28,7 +28,7 @@ use crate::logs::remote::cache::{Arrival, NotRead};
 use crate::queues::bell::Bell;
 use crate::queues::partition::{Attachment, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
-use crate::scheduling::Charge;
+use crate::scheduling::{Charge, OvercommitPermit};
 use crate::telemetry::choices::Holding;
 
 /// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
@@ -76,6 +76,9 @@ pub(super) struct Acquisition {
     meter: Option<Meter>,
     /// Pays for the records until the response is built.
     memory: Charge,
+    /// The bytes of records for which the tenant had room, and the permit for a larger first batch.
+    affordable_bytes: usize,
+    overcommit: Option<OvercommitPermit>,
     bell: Arc<Bell>,
     /// The records that are on their way from the store. They are acquired only when they have arrived.
     arrivals: Vec<Arrival>,
@@ -110,12 +113,15 @@ impl Acquisition {
         let quick_records = if fetches { state.pace.note_fetch(Instant::now()) } else { 0 };
         drop(state);
         let memory = call.peer.account(&broker).charge(Holding::Responses, 0);
-        let limit = affordable_bytes(memory.account()).min(broker.config().network.fetch_max_bytes);
+        let affordable_bytes = affordable_bytes(memory.account());
+        let limit = affordable_bytes.min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
             permissions: call.permissions.clone(),
             account: Payer::new(call, meter.clone()),
             meter,
             memory,
+            affordable_bytes,
+            overcommit: None,
             bell: Arc::default(),
             arrivals: Vec::new(),
             seats: Vec::new(),
@@ -163,8 +169,11 @@ impl Acquisition {
         Ok(Seat::new(attachment, Arc::clone(&self.bell)))
     }
 
-    /// Returns the records and the errors of the partitions that have any.
-    pub(super) async fn run(mut self) -> BTreeMap<Place, Result<Delivery, ErrorCode>> {
+    /// Returns the records and the errors of the partitions that have any, and the permit if they
+    /// exceed the room of the tenant.
+    pub(super) async fn run(
+        mut self,
+    ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OvercommitPermit>) {
         let (mut seats, mut has_ended) =
             (std::mem::take(&mut self.seats), self.session.has_ended.subscribe());
         let loaded_by = Instant::now() + LOAD_WAIT;
@@ -222,7 +231,7 @@ impl Acquisition {
         }
         self.deliveries
             .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
-        self.deliveries
+        (self.deliveries, self.overcommit)
     }
 
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting ones their parts of the backlog.
@@ -280,7 +289,17 @@ impl Acquisition {
             Turn::new(state, from, self.demand.records)
         });
         let Some(turn) = turn else { return Ok(()) };
-        let Some(chunk) = self.read(&share, &turn, &offsets, is_last).await? else {
+        let mut chunk = self.read(&share, &turn, &offsets, is_last).await?;
+        if let Some(bytes) = chunk.take_if(|chunk| !self.may_send(chunk)).map(|it| it.bytes.len()) {
+            // The wait comes before the acquisition, so that no lock expires meanwhile.
+            self.overcommit = None;
+            self.overcommit = Box::pin(self.memory.account().overcommit(bytes)).await;
+            if self.overcommit.is_some() {
+                chunk = Box::pin(self.read(&share, &turn, &offsets, is_last)).await?;
+            }
+        }
+        let Some(chunk) = chunk.filter(|chunk| self.may_send(chunk)) else {
+            self.overcommit.take_if(|_| self.deliveries.is_empty());
             seat.watch.park(Some(&offsets));
             return Ok(());
         };
@@ -302,7 +321,15 @@ impl Acquisition {
             self.demand.has_others = true;
             self.deliveries.insert(place, Ok(delivery));
         }
+        // A fetch that goes on waiting must not keep a permit.
+        self.overcommit.take_if(|_| self.deliveries.is_empty());
         Ok(())
+    }
+
+    /// Returns whether the tenant has room for these batches, or a permit.
+    fn may_send(&self, chunk: &Chunk) -> bool {
+        let permitted = self.overcommit.as_ref().map_or(0, OvercommitPermit::bytes);
+        chunk.bytes.len() <= self.affordable_bytes.max(permitted)
     }
 
     /// Reads the batches of a turn. Returns `None` if the fetch should wait for more records.
@@ -341,8 +368,11 @@ impl Acquisition {
         turn: &Turn,
         chunk: &Chunk,
     ) -> Result<Vec<Acquired>, ErrorCode> {
-        let (share, opened) =
-            (&seat.attachment.share, turn.open_from.map(|from| (from, Arc::clone(&turn.settings))));
+        let share = &seat.attachment.share;
+        // The window must know the offsets that compaction has removed, or it would deliver them.
+        let has_gaps = chunk.batches.iter().any(opening::has_gaps);
+        let open_from = turn.open_from.or(has_gaps.then_some(turn.from));
+        let opened = open_from.map(|from| (from, Arc::clone(&turn.settings)));
         let batches = opening::describe(&self.broker, &self.account, share, chunk, opened).await?;
         let time = (self.broker.platform.clock.instant(), self.broker.peers.trusted_date());
         let (acquired, next) = share.with(|state| {

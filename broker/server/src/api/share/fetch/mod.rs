@@ -69,18 +69,26 @@ impl Api for ShareFetchRequest {
         let (meter, activity) = (Meter::of(&call), call.peer.activity());
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
         let mut fetch = Box::pin(async move {
-            let deliveries = acquisition.run().await;
+            let (deliveries, permit) = acquisition.run().await;
             let response = respond(exchange, added, deliveries, stored_by, activity).await;
-            charge(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock)))
+            (charge(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))), permit)
         });
-        if let Some(response) = (&mut fetch).now_or_never() {
-            return Stage::Ready(response);
-        }
-        // A response is only polled once its client has read the earlier ones. That must not hold up the other members in a queue.
         let mut task = JoinSet::new();
-        task.spawn(platform::wakes::noted(fetch));
+        match (&mut fetch).now_or_never() {
+            Some((response, None)) => return Stage::Ready(response),
+            // The connection takes a permit only from a response that has waited.
+            Some(with_permit) => task.spawn(platform::wakes::noted(async { with_permit })),
+            // A response is only polled once its client has read the earlier ones. That must not hold up the other members in a queue.
+            None => task.spawn(platform::wakes::noted(fetch)),
+        };
+        let permit_slot = call.peer.permit_slot.clone();
         Stage::waiting(async move {
-            task.join_next().await.expect("it has a task").expect("a fetch does not panic")
+            let joined = task.join_next().await.expect("it has a task");
+            let (response, permit) = joined.expect("a fetch does not panic");
+            if let Some(permit) = permit {
+                permit_slot.put(permit);
+            }
+            response
         })
     }
 }

@@ -1,5 +1,5 @@
 //! Describes batches to a window, and selects those to send. A batch is opened only for a group with delays, expiry, backoff or key
-//! order, or if it is large and a member takes a small part of it. That never happens on a connection's thread.
+//! order, if it has gaps, or if it is large and a member takes a small part of it. That never happens on a connection's thread.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
@@ -36,6 +36,12 @@ const HEADERS_MAX: i32 = 100_000;
 
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
+}
+
+/// Returns whether compaction has removed some of a batch's records, but not all.
+pub(super) fn has_gaps(batch: &RecordBatch) -> bool {
+    let offsets = offsets(batch);
+    (1..offsets.end - offsets.start).contains(&batch.header().record_count.into())
 }
 
 /// Describes the batches of a chunk. With `opened`, those that end after its offset get their records.
@@ -161,7 +167,7 @@ pub(super) async fn select(
             _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
         };
     }
-    let len_max = broker.records.unpacking.held_len_max().min(OPENED_BYTES_MAX);
+    let len_max = broker.unpacking().held_len_max().min(OPENED_BYTES_MAX);
     let rebuild = move || {
         let mut growth_left = GROWTH_BYTES_MAX;
         let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {

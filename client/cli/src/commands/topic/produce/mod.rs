@@ -27,6 +27,10 @@ use deliveries::Deliveries;
 use encoding::{Encoders, SchemaArgs};
 use input_format::InputFormat;
 
+/// The default limit of a broker's requests. Up to this size, the topic decides whether a record is
+/// too large.
+pub(super) const RECORD_BYTES_MAX: usize = 100 << 20;
+
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Produce {
@@ -171,6 +175,8 @@ impl Produce {
         let timeout = self.brokers.timeout();
         let mut options = ProducerOptions {
             batch_bytes: 256 << 10,
+            record_bytes: RECORD_BYTES_MAX,
+            buffer_bytes: RECORD_BYTES_MAX,
             delivery_timeout: timeout.saturating_mul(2),
             ack_timeout: timeout,
             ..ProducerOptions::default()

@@ -1,0 +1,76 @@
+//! Advice for a denied request, from the permission that the broker has reported as missing.
+
+use std::sync::Mutex;
+
+use client::error::Error;
+use client::untrusted::shell_word;
+use protocol::ErrorCode;
+use protocol::acl::ResourceType;
+use protocol::denial::MissingPermission;
+
+/// The latest missing permission for each type of resource. A process runs one command, and its
+/// error names only that type.
+static MISSING: Mutex<Vec<MissingPermission>> = Mutex::new(Vec::new());
+
+/// Remembers a permission that a request of this process lacked.
+pub(crate) fn record(missing: MissingPermission) {
+    let mut latest = MISSING.lock().expect("no code panics under this lock");
+    latest.retain(|earlier| earlier.resource != missing.resource);
+    latest.push(missing);
+}
+
+/// Returns the command that grants the permission for whose lack `error` was returned.
+pub(crate) fn advice(error: &Error) -> Option<String> {
+    let Error::Refused { doing, code, .. } = error else { return None };
+    grant(*code, doing)
+}
+
+/// Like [`advice`], for a request that the schema registry has denied with this message.
+pub(crate) fn registry_advice(message: &str) -> Option<String> {
+    if message.ends_with("It needs an ACL for the cluster") {
+        return grant(ErrorCode::ClusterAuthorizationFailed, "");
+    }
+    let (_, quoted) = message.rsplit_once("It needs an ACL for the topic '")?;
+    let topic = quoted.strip_suffix('\'')?;
+    grant(ErrorCode::TopicAuthorizationFailed, &format!("use topic \"{topic}\""))
+}
+
+/// Returns the advice for an error with this code. `doing` may name the resource.
+fn grant(code: ErrorCode, doing: &str) -> Option<String> {
+    let (resource, flag, noun) = match code {
+        ErrorCode::TopicAuthorizationFailed => (ResourceType::Topic, "--topic", "topic"),
+        ErrorCode::GroupAuthorizationFailed => (ResourceType::Group, "--group", "group"),
+        ErrorCode::TransactionalIdAuthorizationFailed => {
+            (ResourceType::TransactionalId, "--transactional-id", "id")
+        }
+        ErrorCode::ClusterAuthorizationFailed => (ResourceType::Cluster, "--cluster", ""),
+        _ => return None,
+    };
+    let latest = MISSING.lock().expect("no code panics under this lock");
+    let missing = latest.iter().find(|missing| missing.resource == resource)?;
+
+    let mut target = flag.to_owned();
+    if resource != ResourceType::Cluster {
+        // The broker reports one denial of a request, and hides a name that the user may not
+        // describe. The error is about one item, and has its name as the user has given it.
+        let reported = Some(missing.name.as_str()).filter(|name| !name.is_empty());
+        let name = quoted_after(noun, doing).or(reported);
+        target += &format!(" {}", name.map_or_else(|| noun.to_uppercase(), shell_word));
+    }
+    let user = shell_word(&missing.principal);
+    let operation = missing.operation.name().to_lowercase().replace('_', "-");
+    if missing.has_deny_entry {
+        return Some(format!(
+            "an ACL denies {operation} to {user}; an administrator can find it with `sapwood acl list`"
+        ));
+    }
+    Some(format!(
+        "an administrator can grant access: `sapwood acl create --allow {user} --operation {operation} {target}`"
+    ))
+}
+
+/// Returns `logs` for the noun `topic` and a phrase such as `delete topic "logs"`.
+fn quoted_after<'a>(noun: &str, phrase: &'a str) -> Option<&'a str> {
+    let (_, rest) = phrase.split_once(&format!("{noun} \""))?;
+    rest.rsplit_once('"').map(|(name, _)| name)
+}
