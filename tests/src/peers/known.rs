@@ -17,6 +17,12 @@ impl Peer {
         Self::python("confluent-kafka", "exchange_current.py", &[CONFLUENT_KAFKA])
     }
 
+    /// Short-lived producers and consumers, with Java's client and with librdkafka's Python client.
+    pub fn short_lived() -> Result<[Self; 2]> {
+        let python = Self::python("confluent-kafka", "short_lived.py", &[CONFLUENT_KAFKA])?;
+        Ok([Self::java("4.4.0", "ShortLived")?, python])
+    }
+
     /// Members of a share group, with librdkafka's Python client.
     pub fn python_share_worker() -> Result<Self> {
         Self::python("confluent-kafka", "share_worker.py", &[CONFLUENT_KAFKA])

@@ -142,7 +142,8 @@ impl Peer {
         Report::parse(&output).check(&must).with_context(|| format!("{}\n{output}", self.name))
     }
 
-    fn new_command(&self) -> Command {
+    /// Returns a copy of the command, for a test that runs it more than once.
+    pub fn new_command(&self) -> Command {
         let mut command = Command::new(self.command.get_program());
         command.args(self.command.get_args());
         command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));

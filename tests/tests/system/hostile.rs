@@ -5,11 +5,15 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use sapwood_tests::fixtures::siege::Siege;
 use sapwood_tests::hostile::{PASSWORD, Ports, Tenant, USER, fetch};
 use sapwood_tests::process::{Cgroup, Properties, Sapwood, binary, is_serving, peak_bytes, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use tempfile::TempDir;
+
+/// Held by a test that opens 10,000 connections. The limit on open files allows only one of them.
+pub(super) static MANY_CONNECTIONS: Mutex<()> = Mutex::new(());
 
 #[test]
 fn ten_thousand_idle_connections_are_supported() {
@@ -19,6 +23,7 @@ fn ten_thousand_idle_connections_are_supported() {
     let files: usize =
         files.split_whitespace().nth(3).and_then(|soft| soft.parse().ok()).unwrap_or(usize::MAX);
     assert!(files >= 11_000, "this test needs 11,000 open files, but the limit is {files}");
+    let _alone = MANY_CONNECTIONS.lock();
     let mut siege = Siege::begin();
     let held: Vec<TcpStream> =
         (0..10_000).map(|_| TcpStream::connect(siege.address()).expect("accepted")).collect();

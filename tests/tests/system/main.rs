@@ -5,6 +5,7 @@ mod cluster;
 mod comparison;
 mod crash;
 mod cuts;
+mod honest;
 mod hostile;
 mod hung_disk;
 mod packages;
