@@ -1,7 +1,7 @@
 //! Leading options, which precede the command that they apply to.
 //!
 //! `sapwood -b h:1 topic list` means `sapwood topic list -b h:1`, as with rpk and kubectl. Each command only accepts
-//! the options that affect it, so that its help is accurate and `sapwood dev -b h:1` is rejected. Leading options are
+//! the options that affect it, so that its help is accurate and `dev` rejects `-b h:1`. Leading options are
 //! therefore moved after the command before parsing.
 
 use std::ffi::OsString;

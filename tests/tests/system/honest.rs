@@ -17,12 +17,12 @@ use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData
 use protocol::messages::{
     ApiVersionsRequest, InitProducerIdRequest, OffsetCommitRequest, ProduceRequest,
 };
-use sapwood_tests::hostile::{PASSWORD, Ports, Tenant, USER};
+use sapwood_tests::hostile::{PASSWORD, Ports, Tenant, USER, authorization};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::Peer;
 use sapwood_tests::process::{
-    Cgroup, Properties, Sapwood, binary, is_serving, peak_bytes, ran, resident_bytes, run_sapwood,
-    wait,
+    Cgroup, Properties, Sapwood, binary, http, is_serving, peak_bytes, ran, resident_bytes,
+    run_sapwood, wait,
 };
 use sapwood_tests::raw_client::{RawClient, frame, one_record_of};
 use tempfile::TempDir;
@@ -117,7 +117,13 @@ fn serve(week: &Week) {
         }
         println!("day {day}: {} MiB resident", resident_bytes(broker.pid()) >> 20);
     }
-    let samples = Samples::of(ports.http).expect("the metrics");
+    // The HTTP port needs a login, and the hostile tenant may describe the cluster.
+    ports.add_user(USER, PASSWORD);
+    let mut hostile = Tenant::move_in(ports);
+    let login = format!("{}\r\n", authorization());
+    let page = http::request_with(ports.http, "GET", "/metrics", &login).expect("a response");
+    let samples = Samples::parse(&page.body).expect("the metrics");
+    assert!(samples.of_metric("sapwood_limit_refusals_total").count() > 0, "{page:?}");
     let refusals = samples.of_metric("sapwood_limit_refusals_total");
     let closed = samples.of_metric("sapwood_connections_closed_total");
     for (labels, count) in refusals.chain(closed.filter(|(labels, _)| labels.contains("stalled"))) {
@@ -125,8 +131,6 @@ fn serve(week: &Week) {
     }
 
     if week.ends_with_attack {
-        ports.add_user(USER, PASSWORD);
-        let mut hostile = Tenant::move_in(ports);
         thread::scope(|scope| {
             let flood = scope.spawn(move || hostile.flood(100, Duration::from_secs(45)));
             let mut day = DAYS;
