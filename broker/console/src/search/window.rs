@@ -271,9 +271,10 @@ impl Window {
                 break;
             }
             let decoded = decoder.and_then(|decoder| decoder.as_json(&record));
-            let is_raw = decoded.as_ref().is_none_or(|decoded| decoded.value == record.value);
+            let compared = decoded.as_ref().unwrap_or(&record);
+            let is_raw = compared.value == record.value;
             let may_be_missed =
-                is_raw && self.search.decodes.value && !self.search.filter.matches(&record);
+                is_raw && self.search.decodes.value && !self.search.filter.matches(compared);
             if may_be_missed && self.why_undecoded.is_none() {
                 self.why_undecoded =
                     decoder.and_then(|it| it.why_undecoded(schemas::Part::Value, &record));
