@@ -21,7 +21,12 @@ pub(crate) fn record(missing: MissingPermission) {
 
 /// Returns the command that grants the permission for whose lack `error` was returned.
 pub(crate) fn advice(error: &Error) -> Option<String> {
-    let Error::Refused { doing, code, .. } = error else { return None };
+    let Error::Refused { doing, code, message } = error else { return None };
+    // A setting of a group needs a permission on another resource, which only the message names.
+    let needed = message.as_ref().and_then(|message| message.rsplit_once(" on topic "));
+    if let Some(topic) = needed.and_then(|(_, rest)| rest.strip_suffix('.')) {
+        return grant(*code, &format!("use topic \"{topic}\""));
+    }
     grant(*code, doing)
 }
 
