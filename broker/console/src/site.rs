@@ -63,7 +63,7 @@ impl Site {
             // If this fails, the end of a response may wait for an acknowledgement.
             let _ = stream.set_nodelay(true);
             let visitor = Visitor::new(from);
-            make_room(&mut open, self.limits.connections);
+            make_room(&mut open, self.limits.connections.min(Port::connections_max()));
             let task = match tls {
                 None => self.spawn(stream, &visitor),
                 Some(tls) => {

@@ -165,6 +165,24 @@ async fn small_waiting_fetches_of_many_connections_stop_at_the_room_of_their_ten
     assert!(held < 0.6 * BUDGET as f64, "the requests hold {held} bytes");
 }
 
+/// Each of these took three times its charge, so that many connections killed a small broker.
+#[tokio::test]
+async fn tiny_pipelined_fetches_are_charged_what_they_take() {
+    let it = Fixture::start(0, &[("client.memory.max.bytes", "1073741824")]).await;
+    let request = frame(4, &fetch(0).with_min_bytes(i32::MAX).with_max_wait_ms(3_600_000));
+    let before = resident_bytes(it.broker.pid());
+    let _waiting = [(); 200].map(|()| {
+        let mut stream = TcpStream::connect(it.broker.address()).expect("a connection");
+        stream.write_all(&request.repeat(250)).expect("the requests are sent");
+        stream
+    });
+    let held = || it.metric("sapwood_account_bytes{holding=\"requests\"}");
+    let is_charged = || (held() > 200.0 * 250.0 * 3_000.0).then_some(());
+    wait::until("the charges", LIMIT, is_charged).expect("each fetch has its overhead");
+    let taken = resident_bytes(it.broker.pid()) - before;
+    assert!((taken as f64) < 1.25 * held(), "{taken} bytes are taken, and {} charged", held());
+}
+
 #[tokio::test]
 async fn stalled_connections_of_a_tenant_without_room_are_closed() {
     let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;

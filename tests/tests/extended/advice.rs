@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::process::Command;
 use std::time::Duration;
 
 use config::{Class, TOPIC_ROWS};
@@ -19,8 +20,11 @@ use sapwood_tests::fixtures::logins::login;
 use sapwood_tests::fixtures::pipeline::{LIMIT, Pipeline, assert_has};
 use sapwood_tests::fixtures::registry;
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{CmdOutput, free_port, sapwood_command, wait};
+use sapwood_tests::process::{
+    CmdOutput, Properties, Sapwood, binary, free_port, is_serving, sapwood_command, wait,
+};
 use sapwood_tests::raw_client::{RawClient, frame};
+use tempfile::TempDir;
 
 /// Commands that a user without any ACL is denied.
 const DENIED: &[&str] = &[
@@ -40,6 +44,7 @@ const DENIED: &[&str] = &[
     "group config list idle",
     "group seek idle --topics logs --to start --execute",
     "group delete idle -y",
+    "queue create jobs",
     "schema register logs-value schema.avsc",
     "schema get logs-value",
     "schema config logs-value --compatibility NONE",
@@ -246,6 +251,32 @@ fn the_operator_gets_in_at_the_limit_of_connections_and_can_raise_it() {
 
     follow_advice(&bootstrap, &finding);
     wait::until("a free slot", LIMIT, connect).expect("the limit is raised");
+}
+
+#[test]
+fn the_operator_gets_in_while_clients_of_all_ports_want_every_file_descriptor() {
+    let dir = TempDir::new().expect("a directory");
+    let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+    let mut properties = Properties::alone(dir.path());
+    properties.set("http.listener", &http.to_string());
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"ulimit -n 1024 && exec "$@""#, "sh"]).arg(binary().expect("a binary"));
+    let broker = Sapwood::launch(&properties, command).expect("a broker");
+    let address = properties.address();
+    wait::until("the broker", LIMIT, || is_serving(address).then_some(())).expect("it serves");
+
+    let mut clients = Vec::new();
+    loop {
+        let mut client = RawClient::connect(address);
+        if client.try_send(&frame(0, &ApiVersionsRequest::default())).is_none() {
+            break;
+        }
+        clients.push(client);
+    }
+    let _silent = [(); 120].map(|()| TcpStream::connect(http).expect("a connection"));
+    await_finding(&address.to_string(), "has refused connections of 127.0.0.1");
+    let log = broker.output_tail();
+    assert!(!log.contains("Too many open files"), "{log}");
 }
 
 /// The verdict waits for half a minute, so this test has two clients with different problems.

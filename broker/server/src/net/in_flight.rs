@@ -6,6 +6,15 @@ use bytes::Bytes;
 
 use crate::api::RawResponse;
 
+/// The memory of a request in progress besides its content: its futures, timers and waiters.
+const PENDING_REQUEST_BYTES: usize = 3 << 10;
+
+/// The memory of even the smallest complete response: its buffer, its list and its entry.
+const RESPONSE_BYTES_MIN: usize = 512;
+
+/// The number of entries for which an empty queue keeps memory, which nobody pays for.
+const IDLE_CAPACITY: usize = 8;
+
 /// The queue, and the memory that it keeps alive.
 #[derive(Default)]
 pub(super) struct InFlight {
@@ -25,10 +34,13 @@ struct Entry {
 impl InFlight {
     /// Adds a request that holds `cost` bytes until its response is complete.
     pub(super) fn push(&mut self, response: RawResponse, cost: usize) {
-        let (request_bytes, response_bytes) = match &response {
-            RawResponse::Ready(chunks) => (0, chunks.iter().map(Bytes::len).sum::<usize>()),
-            _ => (cost, 0),
-        };
+        let mut request_bytes = 0;
+        let mut response_bytes = 0;
+        if let RawResponse::Ready(chunks) = &response {
+            response_bytes = chunks.iter().map(Bytes::len).sum::<usize>().max(RESPONSE_BYTES_MIN);
+        } else {
+            request_bytes = cost + PENDING_REQUEST_BYTES;
+        }
         self.request_bytes += request_bytes;
         self.response_bytes += response_bytes;
         let entry = Entry { response, request_bytes, response_bytes, is_detached: false };
@@ -43,6 +55,9 @@ impl InFlight {
         if let Some(entry) = self.entries.pop_front() {
             self.request_bytes -= entry.request_bytes;
             self.response_bytes -= entry.response_bytes;
+        }
+        if self.entries.is_empty() {
+            self.entries.shrink_to(IDLE_CAPACITY);
         }
     }
 

@@ -13,6 +13,12 @@ use crate::scheduling::OvercommitPermit;
 /// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
 const SLICES_PER_WRITE: usize = 32;
 
+/// The memory of even the smallest response: its buffer, and its entry in the queue.
+const CHUNK_BYTES_MIN: usize = 384;
+
+/// The number of chunks for which an empty outbox keeps memory, which nobody pays for.
+const IDLE_CAPACITY: usize = 32;
+
 /// Chunks in the order in which they are sent. Large ones are slices of the log itself, unless the client is slow.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
@@ -56,7 +62,7 @@ impl Outbox {
 
     /// Returns the memory that the chunks keep alive.
     pub(super) fn held_bytes(&self) -> usize {
-        self.bytes + self.sent_of_first
+        (self.bytes + self.sent_of_first).max(self.chunks.len() * CHUNK_BYTES_MIN)
     }
 
     /// Copies the chunks to the heap, so that they keep no file of a log alive.
@@ -118,6 +124,7 @@ impl Outbox {
             self.detached = self.detached.saturating_sub(1);
         }
         assert_eq!(written, 0, "the socket wrote more than it was given");
+        self.chunks.shrink_to(IDLE_CAPACITY);
     }
 }
 

@@ -22,6 +22,9 @@ pub(super) const TLS_SLOTS: usize = 3;
 /// The memory that a connection with a full allowance can hold without a charge.
 const FULL_ALLOWANCE_BYTES: usize = 192 << 10;
 
+/// The file descriptors that every broker needs, for its listeners, its journal and its runtime.
+const OWN_DESCRIPTORS: usize = 32;
+
 /// The share of a limit from which the operator is warned, in percent.
 const WARNING_PERCENT: usize = 80;
 
@@ -46,9 +49,10 @@ impl ConnectionLimits {
         if is_set { usize::MAX } else { self.memory_bytes / SLOT_BYTES }
     }
 
-    /// Returns the number of connections that leaves file descriptors for the reserve and the logs.
+    /// Returns the number of connections that leaves file descriptors for the reserve, the logs
+    /// and the HTTP ports.
     fn descriptors(&self) -> usize {
-        (self.files - self.files / 16).saturating_sub(RESERVE_PER_IP_MAX)
+        (self.files - self.files / 16).saturating_sub(RESERVE_PER_IP_MAX + OWN_DESCRIPTORS)
     }
 
     /// Returns the number of full allowances, which take an eighth of the memory.

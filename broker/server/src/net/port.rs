@@ -8,6 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tracing::warn;
 
 use super::listener::ACCEPT_PAUSE;
+use crate::logs::descriptors::file_limit;
 
 /// A bound port.
 #[derive(Debug)]
@@ -24,6 +25,12 @@ impl Port {
     pub async fn bind(key: &'static str, address: &HostPort) -> io::Result<Self> {
         let socket = TcpListener::bind(address.to_bind()).await?;
         Ok(Self { address: socket.local_addr()?, socket, key })
+    }
+
+    /// Returns how many connections a port may keep open. They come out of the sixteenth of the
+    /// file descriptors that Kafka's clients leave, and must not take all of it.
+    pub fn connections_max() -> usize {
+        (file_limit() / 64).max(1)
     }
 
     /// Waits for the next connection. After an error, it logs a warning and tries again.

@@ -6,7 +6,7 @@ use super::family::Choice;
 
 impl Choice for Limit {
     const LABELS: &'static [&'static str] = &["limit"];
-    const ALL: &'static [Self] = &Limit::ALL;
+    const ALL: &'static [Self] = &Self::ALL;
 
     fn index(self) -> usize {
         self as usize
