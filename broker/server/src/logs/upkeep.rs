@@ -113,7 +113,6 @@ impl Partitions {
             if !log.is_flushed() {
                 hosted.note_change();
             }
-            drop(log);
             self.settle_producers(hosted, partition.unnoticed(), forgotten);
             if !hosted.producer_charges.lock().has_refusal() {
                 let expiry = partition.log().producers().next_expiry(expiration_ms);
