@@ -63,9 +63,9 @@ class History:
         run(*command(broker, "topic", "config", "set", "old", *tiered))
         self.await_tail()
         broker.stop()
-        self.puts = self.store.ended("PUT", "runs/")
+        self.puts = self.store.ended("PUT", "remote-segments/")
         self.size = sum(put.size for put in self.puts)
-        self.rate = self.store.own_rate("runs/", piece=8 << 20, readers=16)
+        self.rate = self.store.own_rate("remote-segments/", piece=8 << 20, readers=16)
 
     def local_records(self):
         partitions = (self.broker.directory / "data").glob("old-*")
@@ -130,7 +130,7 @@ def catch_up(consumers, trial):
         cpu = broker.cpu() - cpu
         producer.send_signal(signal.SIGINT)  # It writes its results so far, and exits.
         producer.wait(60)
-    busy, gets = json.loads(file.read_text()), history.store.ended("GET", "runs/", began)
+    busy, gets = json.loads(file.read_text()), history.store.ended("GET", "remote-segments/", began)
     # The consumers' clock starts with their first records, and would omit the first requests to the store.
     seconds = max(read["seconds"], duration(gets))
     stored = history.size

@@ -1,4 +1,4 @@
-//! The verdict of [discovery](super::discovery): the next step of a node that is not a member yet, given the introductions of the others.
+//! The result of [discovery](super::discovery): the next step of a node that is not a member yet, given the introductions of the others.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -112,7 +112,7 @@ fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
     })
 }
 
-/// Returns a verdict if another controller's answer contradicts the configuration.
+/// Returns a step if another controller's answer contradicts the configuration.
 fn contradiction(me: &NodeInfo, named: &ConfiguredController, other: &NodeInfo) -> Option<Verdict> {
     let (at, found) = (address(&named.endpoints), other.node_id);
     if let Some(id) = named.id.filter(|id| found != *id) {
@@ -207,7 +207,7 @@ mod tests {
         assert!(matches!(theirs("ours"), Verdict::Create(_)));
     }
 
-    /// Returns the verdicts of three controllers whose adopted logs end at these epochs and offsets.
+    /// Returns the steps of three controllers whose adopted logs end at these epochs and offsets.
     fn after_adoption(ends: [Option<(i32, i64)>; 3]) -> [Verdict; 3] {
         let options = options([1, 2, 3].map(named).into());
         let of = |id: i32| {

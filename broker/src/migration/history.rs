@@ -70,16 +70,16 @@ mod tests {
 
     use engine::metadata::{RemoteLogRecord, TopicRecord};
     use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
-    use storage::remote::{RemoteUpdate, Span, SpanId};
+    use storage::remote::{EpochRange, EpochRangeId, RemoteUpdate};
 
     use super::*;
 
     #[test]
     fn a_release_is_refused_while_a_log_starts_before_its_local_records() {
         let (topic_id, partition) = (TopicId::ZERO, PartitionIndex(0));
-        let id = SpanId { epoch: LeaderEpoch(0), number: 1 };
-        let span = Some((Span { id, first: Offset::ZERO, end: Offset(9) }, id.epoch));
-        let update = Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(3)) });
+        let id = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
+        let epoch_range = Some((EpochRange { id, first: Offset::ZERO, end: Offset(9) }, id.epoch));
+        let update = Some(RemoteUpdate { epoch_range, ..RemoteUpdate::start_at(Offset(3)) });
         let name = TopicName::new("clicks").expect("a valid name");
         let image = Image::default().apply(&[
             TopicRecord { id: topic_id, name }.into(),

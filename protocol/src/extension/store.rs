@@ -31,7 +31,7 @@ messages! {
         remote_bytes: Option<i64>,
         /// The size of the records that wait for their upload.
         lag_bytes: i64,
-        /// The first offset that neither the leader nor an intact run has, if there is one.
+        /// The first offset that neither the leader nor an intact remote segment has, if there is one.
         lost_start: Option<i64>,
         /// The end of the lost offsets that follow it without a break.
         lost_end: Option<i64>,
@@ -66,7 +66,7 @@ messages! {
         remote_bytes: i64,
         /// The size of their records that wait for an upload.
         lag_bytes: i64,
-        /// The number of partitions in which more than two full runs wait.
+        /// The number of partitions in which more than two full remote segments wait.
         partitions_behind: i64,
     }
 

@@ -3,16 +3,16 @@
 //! Each object is written once, and a name never stands for two contents. This module does no I/O.
 
 mod remote_log;
-mod run;
-mod run_error;
-mod run_index;
+mod remote_segment;
+mod remote_segment_error;
+mod remote_segment_index;
 mod tail;
 mod tail_directory;
 
-pub use remote_log::{Generation, RemoteLog, RemoteUpdate, Span};
-pub use run::{RUNS_PREFIX, Run, RunName, SpanId};
-pub use run_error::{RunError, verified_batches};
-pub use run_index::RunIndex;
+pub use remote_log::{EpochRange, Generation, RemoteLog, RemoteUpdate};
+pub use remote_segment::{EpochRangeId, REMOTE_SEGMENTS_PREFIX, RemoteSegment, RemoteSegmentName};
+pub use remote_segment_error::{RemoteSegmentError, verified_batches};
+pub use remote_segment_index::RemoteSegmentIndex;
 pub use tail::{Series, TAILS_PREFIX, TailName};
 pub use tail_directory::{TailDirectory, TailSlice};
 

@@ -5,40 +5,40 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::{Run, SpanId};
+use super::{EpochRangeId, RemoteSegment};
 
-/// The start of an uploaded log, and the runs that count.
+/// The start of an uploaded log, and the remote segments that count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemoteLog {
     /// The log start offset.
     pub start: Offset,
-    /// The leader epoch of the last record in the last span.
+    /// The leader epoch of the last record in the last epoch range.
     pub last_epoch: LeaderEpoch,
     /// They ascend without overlaps, and each ends after `start`. A gap means that a leader had lost those records.
-    pub spans: Arc<[Span]>,
-    /// True if its runs are a copy of a compacted log. Clients never read them, and a restore downloads them.
+    pub epoch_ranges: Arc<[EpochRange]>,
+    /// True if its remote segments are a copy of a compacted log. Clients never read them, and a restore downloads them.
     pub is_compacted: bool,
-    /// The generation of the spans, if it is compacted.
+    /// The generation of the epoch ranges, if it is compacted.
     pub generation: Generation,
 }
 
-/// A full copy of a compacted log, and the runs that continue it. A later generation replaces all of them.
+/// A full copy of a compacted log, and the remote segments that continue it. A later generation replaces all of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Generation {
     /// Grows with each full copy.
     pub number: u32,
-    /// The size of its runs, including those that the log start has passed since.
+    /// The size of its remote segments, including those that the log start has passed since.
     pub bytes: u64,
 }
 
-/// Consecutive runs that one leader has uploaded.
+/// Consecutive remote segments that one leader has uploaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Span {
-    /// The id, which is part of the name of each run.
-    pub id: SpanId,
-    /// The first offset of its first run.
+pub struct EpochRange {
+    /// The id, which is part of the name of each remote segment.
+    pub id: EpochRangeId,
+    /// The first offset of its first remote segment.
     pub first: Offset,
-    /// The end of its last run.
+    /// The end of its last remote segment.
     pub end: Offset,
 }
 
@@ -47,40 +47,48 @@ pub struct Span {
 pub struct RemoteUpdate {
     /// The new log start offset.
     pub start: Offset,
-    /// The new last span, and the leader epoch of its last record. It replaces one with the same id.
-    pub span: Option<(Span, LeaderEpoch)>,
-    /// The generation that a compacted log has with that span.
+    /// The new last epoch range, and the leader epoch of its last record. It replaces one with the same id.
+    pub epoch_range: Option<(EpochRange, LeaderEpoch)>,
+    /// The generation that a compacted log has with that epoch range.
     pub generation: Option<Generation>,
 }
 
 impl RemoteUpdate {
     /// Returns an update that only moves the log start.
     pub fn start_at(start: Offset) -> Self {
-        Self { start, span: None, generation: None }
+        Self { start, epoch_range: None, generation: None }
     }
 }
 
 impl RemoteLog {
     /// Returns the offset at which the next upload begins.
     pub fn end(&self) -> Offset {
-        self.spans.last().map_or(self.start, |last| last.end)
+        self.epoch_ranges.last().map_or(self.start, |last| last.end)
     }
 
     /// Returns whether the log may start before its local records.
     pub fn may_have_history(&self) -> bool {
-        !self.is_compacted && !self.spans.is_empty()
+        !self.is_compacted && !self.epoch_ranges.is_empty()
     }
 
-    /// Returns whether a run counts.
-    pub fn contains(&self, run: &Run) -> bool {
-        let span = self.spans.get(self.spans.partition_point(|span| span.end < run.end));
-        run.end > self.start && span.is_some_and(|it| it.id == run.span && it.first <= run.first)
+    /// Returns whether a remote segment counts.
+    pub fn contains(&self, remote_segment: &RemoteSegment) -> bool {
+        let epoch_range = self.epoch_ranges.get(
+            self.epoch_ranges.partition_point(|epoch_range| epoch_range.end < remote_segment.end),
+        );
+        remote_segment.end > self.start
+            && epoch_range.is_some_and(|it| {
+                it.id == remote_segment.epoch_range && it.first <= remote_segment.first
+            })
     }
 
-    /// Returns whether the current leader may still commit a run that it has uploaded. Once this is false, it stays false.
-    pub fn may_gain(&self, run: &Run) -> bool {
-        match self.is_compacted.then(|| run.span.generation().cmp(&self.generation.number)) {
-            None | Some(Ordering::Equal) => self.end() < run.end,
+    /// Returns whether the current leader may still commit a remote segment that it has uploaded. Once this is false, it stays false.
+    pub fn may_gain(&self, remote_segment: &RemoteSegment) -> bool {
+        match self
+            .is_compacted
+            .then(|| remote_segment.epoch_range.generation().cmp(&self.generation.number))
+        {
+            None | Some(Ordering::Equal) => self.end() < remote_segment.end,
             Some(order) => order.is_gt(),
         }
     }
@@ -88,40 +96,46 @@ impl RemoteLog {
     /// Returns the part of a leader's proposal that moves the log forward. A late or repeated one thus does no harm.
     pub fn admit(&self, proposal: RemoteUpdate) -> RemoteUpdate {
         let order = self.compare_generation(&proposal);
-        let has_records = |span: &Span, start: Offset| span.end > start.max(span.first);
+        let has_records = |epoch_range: &EpochRange, start: Offset| {
+            epoch_range.end > start.max(epoch_range.first)
+        };
         let is_full_copy = order.is_gt()
-            && (self.is_compacted || self.spans.is_empty())
-            && proposal.span.is_some_and(|(it, _)| has_records(&it, proposal.start));
+            && (self.is_compacted || self.epoch_ranges.is_empty())
+            && proposal.epoch_range.is_some_and(|(it, _)| has_records(&it, proposal.start));
         if is_full_copy {
-            // After an unclean election, it may begin and end before the runs that it replaces.
+            // After an unclean election, it may begin and end before the remote segments that it replaces.
             return proposal;
         }
         let start = proposal.start.max(self.start);
-        let follows = |span: &Span| match self.spans.last() {
-            Some(last) if last.id == span.id => last.first == span.first && last.end < span.end,
-            Some(last) => last.end <= span.first,
+        let follows = |epoch_range: &EpochRange| match self.epoch_ranges.last() {
+            Some(last) if last.id == epoch_range.id => {
+                last.first == epoch_range.first && last.end < epoch_range.end
+            }
+            Some(last) => last.end <= epoch_range.first,
             None => true,
         };
-        let span =
-            proposal.span.filter(|(it, _)| order.is_eq() && has_records(it, start) && follows(it));
-        RemoteUpdate { start, span, generation: span.and(proposal.generation) }
+        let epoch_range = proposal
+            .epoch_range
+            .filter(|(it, _)| order.is_eq() && has_records(it, start) && follows(it));
+        RemoteUpdate { start, epoch_range, generation: epoch_range.and(proposal.generation) }
     }
 
     /// Applies an update that was [admitted](Self::admit).
     pub fn apply(&mut self, update: &RemoteUpdate) {
         if self.compare_generation(update).is_gt() {
-            self.spans = Arc::default();
+            self.epoch_ranges = Arc::default();
         }
         if let Some(generation) = update.generation {
             (self.is_compacted, self.generation) = (true, generation);
         }
-        let new = update.span.map(|(span, _)| span);
-        let is_kept = |old: &Span| old.end > update.start && new.is_none_or(|new| new.id != old.id);
-        self.spans = self.spans.iter().copied().filter(is_kept).chain(new).collect();
+        let new = update.epoch_range.map(|(epoch_range, _)| epoch_range);
+        let is_kept =
+            |old: &EpochRange| old.end > update.start && new.is_none_or(|new| new.id != old.id);
+        self.epoch_ranges = self.epoch_ranges.iter().copied().filter(is_kept).chain(new).collect();
         self.start = update.start;
-        self.last_epoch = match update.span {
+        self.last_epoch = match update.epoch_range {
             Some((_, epoch)) => epoch,
-            None if self.spans.is_empty() => LeaderEpoch::default(),
+            None if self.epoch_ranges.is_empty() => LeaderEpoch::default(),
             None => self.last_epoch,
         };
     }
@@ -129,9 +143,16 @@ impl RemoteLog {
     /// Returns the updates that create it from an empty one.
     pub fn to_updates(&self) -> Vec<RemoteUpdate> {
         let generation = self.is_compacted.then_some(self.generation);
-        let bare = RemoteUpdate { start: self.start, span: None, generation };
-        let with = |span: &Span| RemoteUpdate { span: Some((*span, self.last_epoch)), ..bare };
-        self.spans.iter().map(with).chain(self.spans.is_empty().then_some(bare)).collect()
+        let bare = RemoteUpdate { start: self.start, epoch_range: None, generation };
+        let with = |epoch_range: &EpochRange| RemoteUpdate {
+            epoch_range: Some((*epoch_range, self.last_epoch)),
+            ..bare
+        };
+        self.epoch_ranges
+            .iter()
+            .map(with)
+            .chain(self.epoch_ranges.is_empty().then_some(bare))
+            .collect()
     }
 
     /// Compares the generation of an update with this log's. The lack of one is the earliest.
@@ -146,24 +167,29 @@ mod tests {
     use super::*;
 
     fn propose(log: &mut RemoteLog, start: i64, (number, first, end): (u64, i64, i64)) {
-        let id = SpanId { epoch: LeaderEpoch(1), number };
-        let span = Span { id, first: Offset(first), end: Offset(end) };
-        let span = Some((span, id.epoch));
+        let id = EpochRangeId { epoch: LeaderEpoch(1), number };
+        let epoch_range = EpochRange { id, first: Offset(first), end: Offset(end) };
+        let epoch_range = Some((epoch_range, id.epoch));
         let generation = (id.generation() > 0)
             .then(|| Generation { number: id.generation(), bytes: end as u64 });
-        let update = log.admit(RemoteUpdate { start: Offset(start), span, generation });
+        let update = log.admit(RemoteUpdate { start: Offset(start), epoch_range, generation });
         log.apply(&update);
     }
 
     fn ranges(log: &RemoteLog) -> Vec<(i64, i64)> {
-        log.spans.iter().map(|span| (span.first.get(), span.end.get())).collect()
+        log.epoch_ranges
+            .iter()
+            .map(|epoch_range| (epoch_range.first.get(), epoch_range.end.get()))
+            .collect()
     }
 
     #[test]
     fn late_and_overlapping_proposals_change_nothing() {
         let mut log = RemoteLog::default();
-        for span in [(1, 0, 10), (1, 0, 20), (1, 0, 10), (2, 10, 30), (3, 20, 40), (1, 0, 50)] {
-            propose(&mut log, 0, span);
+        for epoch_range in
+            [(1, 0, 10), (1, 0, 20), (1, 0, 10), (2, 10, 30), (3, 20, 40), (1, 0, 50)]
+        {
+            propose(&mut log, 0, epoch_range);
         }
         propose(&mut log, 0, (4, 50, 30));
         assert_eq!(ranges(&log), [(0, 20), (20, 40)]);

@@ -1,4 +1,4 @@
-//! A tail: an object with the newest batches of many partitions, which no run has yet. Only backups need tails.
+//! A tail: an object with the newest batches of many partitions, which no remote segment has yet. Only backups need tails.
 //!
 //! ```text
 //! tails/<chain>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
@@ -8,7 +8,7 @@ use bytes::Bytes;
 use protocol::ids::NodeId;
 use uuid::Uuid;
 
-use super::RunError;
+use super::RemoteSegmentError;
 
 /// The beginning of the keys of all tails.
 pub const TAILS_PREFIX: &str = "tails/";
@@ -55,12 +55,12 @@ impl TailName {
     }
 
     /// Checks that these bytes are the whole, intact object with this name.
-    pub fn verify(&self, object: &[u8]) -> Result<(), RunError> {
+    pub fn verify(&self, object: &[u8]) -> Result<(), RemoteSegmentError> {
         if (object.len() as u64) < self.bytes {
-            return Err(RunError::Truncated);
+            return Err(RemoteSegmentError::Truncated);
         }
         if crc32fast::hash(object) != self.crc {
-            return Err(RunError::Checksum);
+            return Err(RemoteSegmentError::Checksum);
         }
         Ok(())
     }

@@ -4,13 +4,13 @@ use bytes::{Buf, BufMut, Bytes};
 use protocol::ids::{Offset, PartitionIndex, TopicId};
 use uuid::Uuid;
 
-use super::RunError;
+use super::RemoteSegmentError;
 
 const MAGIC: &[u8; 4] = b"SWT1";
 const VERSION: u8 = 0;
 /// The transformation of batches that are stored as they are.
 const PLAIN: u8 = 0;
-const TRUNCATED: RunError = RunError::Directory("it is truncated");
+const TRUNCATED: RemoteSegmentError = RemoteSegmentError::Directory("it is truncated");
 
 /// The slices of a tail, in the order of their positions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,17 +43,19 @@ impl TailDirectory {
     }
 
     /// Parses the bytes that precede the batches.
-    pub fn decode(bytes: &[u8]) -> Result<Self, RunError> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, RemoteSegmentError> {
         let rest = bytes.strip_prefix(MAGIC.as_slice());
-        let rest = rest.ok_or(RunError::Directory("it lacks its magic"))?;
+        let rest = rest.ok_or(RemoteSegmentError::Directory("it lacks its magic"))?;
         let (crc, body) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
         if crc32fast::hash(body) != u32::from_be_bytes(*crc) {
-            return Err(RunError::Directory("its checksum is wrong"));
+            return Err(RemoteSegmentError::Directory("its checksum is wrong"));
         }
         let entries = match body {
             [VERSION, PLAIN, entries @ ..] => Ok(entries),
-            &[VERSION, number, ..] => Err(RunError::Unsupported { what: "transformation", number }),
-            &[number, _, ..] => Err(RunError::Unsupported { what: "version", number }),
+            &[VERSION, number, ..] => {
+                Err(RemoteSegmentError::Unsupported { what: "transformation", number })
+            }
+            &[number, _, ..] => Err(RemoteSegmentError::Unsupported { what: "version", number }),
             _ => Err(TRUNCATED),
         };
         let (entries, rest) = entries?.as_chunks::<{ TailSlice::LEN }>();
@@ -78,7 +80,7 @@ impl TailSlice {
         out.put_u64(self.bytes);
     }
 
-    fn parse(entry: &[u8; Self::LEN]) -> Result<Self, RunError> {
+    fn parse(entry: &[u8; Self::LEN]) -> Result<Self, RemoteSegmentError> {
         let mut rest = entry.as_slice();
         let slice = Self {
             partition: (TopicId(Uuid::from_u128(rest.get_u128())), PartitionIndex(rest.get_i32())),
@@ -91,6 +93,8 @@ impl TailSlice {
         // A reader can thus add the length of the directory without an overflow.
         let fits = slice.position.saturating_add(slice.bytes) <= u64::MAX / 2;
         let is_valid = fits && (Offset::ZERO..=slice.end).contains(&slice.first);
-        is_valid.then_some(slice).ok_or(RunError::Directory("a slice has impossible bounds"))
+        is_valid
+            .then_some(slice)
+            .ok_or(RemoteSegmentError::Directory("a slice has impossible bounds"))
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the content of runs and tails.
+//! Tests of the content of remote segments and tails.
 
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchError, BatchOptions, RecordBatch};
@@ -27,17 +27,20 @@ fn joined(batches: &[RecordBatch]) -> Bytes {
     Vec::from_iter(batches.iter().flat_map(|batch| batch.bytes().to_vec())).into()
 }
 
-fn name_of(batches: &[RecordBatch]) -> RunName {
-    let last = batches.last().expect("a run has a batch").header();
-    let run = Run {
-        span: SpanId { epoch: LeaderEpoch(5), number: 255 },
+fn name_of(batches: &[RecordBatch]) -> RemoteSegmentName {
+    let last = batches.last().expect("a remote segment has a batch").header();
+    let remote_segment = RemoteSegment {
+        epoch_range: EpochRangeId { epoch: LeaderEpoch(5), number: 255 },
         first: batches[0].header().base_offset,
         end: last.next_offset(),
         last_epoch: LeaderEpoch(4),
         youngest: last.max_timestamp,
         bytes: joined(batches).len() as u64,
     };
-    RunName { partition: (TopicId(Uuid::from_u128(7)), PartitionIndex(3)), run }
+    RemoteSegmentName {
+        partition: (TopicId(Uuid::from_u128(7)), PartitionIndex(3)),
+        remote_segment,
+    }
 }
 
 fn aborted(producer: i64, first: i64, marker: i64) -> AbortedTransaction {
@@ -49,10 +52,10 @@ fn aborted(producer: i64, first: i64, marker: i64) -> AbortedTransaction {
     }
 }
 
-fn small() -> (RunName, RunIndex) {
+fn small() -> (RemoteSegmentName, RemoteSegmentIndex) {
     let batches = [batch(40, 9, 1), batch(41, 9, 1)];
     let name = name_of(&batches);
-    (name, RunIndex::build(&name, &batches, vec![aborted(9, 30, 50)]))
+    (name, RemoteSegmentIndex::build(&name, &batches, vec![aborted(9, 30, 50)]))
 }
 
 fn with_valid_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
@@ -78,25 +81,28 @@ fn the_encoding_of_an_index_is_stable() {
     let (name, index) = small();
     let hex = String::from_iter(index.encode().iter().map(|byte| format!("{byte:02x}")));
     assert_eq!(hex, golden.concat().replace(' ', ""));
-    assert_eq!(RunIndex::decode(&name, &index.encode()), Ok(index));
+    assert_eq!(RemoteSegmentIndex::decode(&name, &index.encode()), Ok(index));
 }
 
 #[test]
 fn an_index_belongs_to_one_name() {
     let (name, index) = small();
-    let changes: [fn(&mut RunName); 7] = [
+    let changes: [fn(&mut RemoteSegmentName); 7] = [
         |it| it.partition.0 = TopicId::ZERO,
         |it| it.partition.1 = PartitionIndex(0),
-        |it| it.run.span.epoch = LeaderEpoch(0),
-        |it| it.run.span.number = 0,
-        |it| it.run.first = Offset(0),
-        |it| it.run.end = Offset(99),
-        |it| it.run.bytes = 99,
+        |it| it.remote_segment.epoch_range.epoch = LeaderEpoch(0),
+        |it| it.remote_segment.epoch_range.number = 0,
+        |it| it.remote_segment.first = Offset(0),
+        |it| it.remote_segment.end = Offset(99),
+        |it| it.remote_segment.bytes = 99,
     ];
     for change in changes {
         let mut other = name;
         change(&mut other);
-        assert_eq!(RunIndex::decode(&other, &index.encode()), Err(RunError::OtherRun));
+        assert_eq!(
+            RemoteSegmentIndex::decode(&other, &index.encode()),
+            Err(RemoteSegmentError::OtherSegment)
+        );
     }
 }
 
@@ -106,8 +112,8 @@ fn a_run_of_a_newer_release_is_refused_by_name() {
     for (at, what) in [(8, "version"), (9, "transformation")] {
         let mut bytes = index.encode().to_vec();
         bytes[at] = 1;
-        let decoded = RunIndex::decode(&name, &with_valid_checksum(bytes));
-        assert_eq!(decoded, Err(RunError::Unsupported { what, number: 1 }));
+        let decoded = RemoteSegmentIndex::decode(&name, &with_valid_checksum(bytes));
+        assert_eq!(decoded, Err(RemoteSegmentError::Unsupported { what, number: 1 }));
     }
 }
 
@@ -115,21 +121,24 @@ fn a_run_of_a_newer_release_is_refused_by_name() {
 fn damage_is_detected_and_a_forged_index_stays_within_its_run() {
     let batches = Vec::from_iter((0..3).map(|offset| batch(offset, 9, 70_000)));
     let name = name_of(&batches);
-    let intact = RunIndex::build(&name, &batches, vec![aborted(9, 0, 5)]).encode();
+    let intact = RemoteSegmentIndex::build(&name, &batches, vec![aborted(9, 0, 5)]).encode();
     for at in 0..intact.len() {
-        assert!(RunIndex::decode(&name, &intact[..at]).is_err(), "cut at {at}");
+        assert!(RemoteSegmentIndex::decode(&name, &intact[..at]).is_err(), "cut at {at}");
         let cut = with_valid_checksum(intact[..at.max(8)].to_vec());
         let flipped = [0x01_u8, 0x80, 0xff].map(|bits| {
             let mut bytes = intact.to_vec();
             bytes[at] ^= bits;
-            assert!(RunIndex::decode(&name, &bytes).is_err(), "changed at {at}");
+            assert!(RemoteSegmentIndex::decode(&name, &bytes).is_err(), "changed at {at}");
             with_valid_checksum(bytes)
         });
         for forged in flipped.iter().chain([&cut]) {
-            let Ok(index) = RunIndex::decode(&name, forged) else { continue };
+            let Ok(index) = RemoteSegmentIndex::decode(&name, forged) else { continue };
             for from in [i64::MIN, 0, 1, 2, i64::MAX] {
                 let range = index.range(Offset(from), 1);
-                assert!(range.start <= range.end && range.end <= name.run.bytes, "{range:?}");
+                assert!(
+                    range.start <= range.end && range.end <= name.remote_segment.bytes,
+                    "{range:?}"
+                );
             }
         }
     }
@@ -140,7 +149,7 @@ fn a_range_has_whole_batches_from_shortly_before_the_wanted_one() {
     // Compaction has removed the odd offsets.
     let batches = Vec::from_iter((0..40).map(|number| batch(100 + 2 * number, 9, 10_000)));
     let (name, object) = (name_of(&batches), joined(&batches));
-    let index = RunIndex::build(&name, &batches, Vec::new());
+    let index = RemoteSegmentIndex::build(&name, &batches, Vec::new());
     let read = |from, bytes| {
         let range = index.range(from, bytes);
         verified_batches(object.slice(range.start as usize..range.end as usize)).expect("whole")
@@ -164,23 +173,26 @@ fn an_index_keeps_only_the_transactions_with_batches_in_its_run() {
     let name = name_of(&batches);
     let own = Vec::from_iter((10..20).map(|offset| aborted(offset, offset, offset + 10)));
     let spanning = (100..200).map(|producer| aborted(producer, 0, producer));
-    let index = RunIndex::build(&name, &batches, spanning.chain(own.clone()).collect());
+    let index = RemoteSegmentIndex::build(&name, &batches, spanning.chain(own.clone()).collect());
     assert_eq!(index.aborted(Offset(10)..Offset(20)), own);
     assert_eq!(index.aborted(Offset(15)..Offset(17)), own[..7]);
-    assert!(index.encode().len() as u64 <= RunIndex::bytes_max(&name));
+    assert!(index.encode().len() as u64 <= RemoteSegmentIndex::bytes_max(&name));
 }
 
 #[test]
 fn incomplete_damaged_and_repeated_batches_are_refused() {
     let whole = joined(&[batch(1, 9, 1), batch(2, 9, 1)]);
     let cut = verified_batches(whole.slice(..whole.len() - 1));
-    assert!(matches!(cut, Err(RunError::Batch(BatchError::Truncated { .. }))), "{cut:?}");
+    assert!(matches!(cut, Err(RemoteSegmentError::Batch(BatchError::Truncated { .. }))), "{cut:?}");
     let mut damaged = whole.to_vec();
     damaged[65] ^= 1;
     let damaged = verified_batches(damaged.into());
-    assert!(matches!(damaged, Err(RunError::Batch(BatchError::Crc { .. }))), "{damaged:?}");
+    assert!(
+        matches!(damaged, Err(RemoteSegmentError::Batch(BatchError::Crc { .. }))),
+        "{damaged:?}"
+    );
     let repeated = verified_batches(joined(&[batch(1, 9, 1), batch(1, 9, 1)]));
-    assert_eq!(repeated, Err(RunError::OutOfOrder(Offset(1))));
+    assert_eq!(repeated, Err(RemoteSegmentError::OutOfOrder(Offset(1))));
 }
 
 fn directory() -> TailDirectory {
@@ -225,10 +237,13 @@ fn a_damaged_a_newer_and_an_impossible_directory_are_refused() {
         assert!(TailDirectory::decode(&changed(at)).is_err(), "changed at {at}");
     }
     let forged = |at| TailDirectory::decode(&with_valid_checksum(changed(at)));
-    assert_eq!(forged(8), Err(RunError::Unsupported { what: "version", number: 0x80 }));
-    assert_eq!(forged(9), Err(RunError::Unsupported { what: "transformation", number: 0x80 }));
+    assert_eq!(forged(8), Err(RemoteSegmentError::Unsupported { what: "version", number: 0x80 }));
+    assert_eq!(
+        forged(9),
+        Err(RemoteSegmentError::Unsupported { what: "transformation", number: 0x80 })
+    );
     // These are the first bytes of the two offsets, the position and the length.
     for at in [38, 46, 54, 62] {
-        assert!(matches!(forged(at), Err(RunError::Directory(_))), "changed at {at}");
+        assert!(matches!(forged(at), Err(RemoteSegmentError::Directory(_))), "changed at {at}");
     }
 }

@@ -15,7 +15,7 @@ use platform::{Cursor, Object, Page, Store, StoreError, StoreErrorKind};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use storage::disk::MemDisk;
-use storage::remote::RUNS_PREFIX;
+use storage::remote::REMOTE_SEGMENTS_PREFIX;
 use tokio::time::{Instant, sleep};
 
 use super::history::{Event, History};
@@ -58,7 +58,7 @@ struct State {
     paging: Paging,
 }
 
-/// The way in which the store lists runs and tails.
+/// The way in which the store lists remote segments and incremental segments.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Paging {
     /// The number of objects in a page.
@@ -80,8 +80,8 @@ pub(super) struct Upload {
 /// A kind of requests that can be held up before they take effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Gate {
-    /// The listing of all runs, with which a sweep begins.
-    ListingOfRuns,
+    /// The listing of all remote segments, with which a sweep begins.
+    ListingOfRemoteSegments,
     /// The PUT of a backup.
     Backup,
 }
@@ -235,7 +235,7 @@ impl Bucket {
     /// Notes that a request has reached its gate, and returns whether it must wait there.
     fn is_held_up(&self, kind: &str, key: &str) -> bool {
         let gate = match kind {
-            LIST if key == RUNS_PREFIX => Gate::ListingOfRuns,
+            LIST if key == REMOTE_SEGMENTS_PREFIX => Gate::ListingOfRemoteSegments,
             PUT if key.starts_with(BACKUPS_PREFIX) => Gate::Backup,
             _ => return false,
         };

@@ -84,7 +84,7 @@ async fn an_s3_bucket_keeps_the_contract() {
         server.configure(properties, "one/cluster");
         properties.set("remote.store.access.key", SeaweedFs::READER);
     });
-    let error = put(&*reader, "runs/a", "a").await.expect_err("refused");
+    let error = put(&*reader, "remote-segments/a", "a").await.expect_err("refused");
     assert_error(
         &error,
         Refused,

@@ -65,7 +65,7 @@ async fn a_folder_keeps_the_contract_and_no_empty_directories() {
     let dir = TempDir::new().expect("a directory");
     let root = dir.path().join("not/yet/there");
     store_contract::check(&*folder(&root, false)).await;
-    assert!(!root.join("runs").exists());
+    assert!(!root.join("remote-segments").exists());
 }
 
 #[tokio::test]
@@ -74,13 +74,13 @@ async fn an_unmounted_folder_takes_no_records_and_reports_none_as_missing() {
     fs::rename(dir.path().join("backups/cluster/1"), dir.path().join("backups/.sapwood-1"))
         .expect("only a directory and a temporary file remain");
     for error in [
-        put(&*store, "runs/a", "records").await.expect_err("refused"),
-        store.get("runs/a", 0..1).await.expect_err("refused"),
-        store.list("runs/", &Cursor::Start).await.expect_err("refused"),
+        put(&*store, "remote-segments/a", "records").await.expect_err("refused"),
+        store.get("remote-segments/a", 0..1).await.expect_err("refused"),
+        store.list("remote-segments/", &Cursor::Start).await.expect_err("refused"),
     ] {
         assert_error(&error, StoreErrorKind::Refused, &["file://", "mounted"]);
     }
-    assert!(!dir.path().join("runs").exists());
+    assert!(!dir.path().join("remote-segments").exists());
 }
 
 #[tokio::test]
@@ -100,17 +100,17 @@ async fn a_folder_that_is_unmounted_after_a_listing_takes_no_backup() {
 async fn a_listing_hides_temporary_files_and_removes_stale_ones() {
     let (dir, store) = folder_with_backup().await;
     let [stale, fresh] = ["stale", "fresh"].map(|name| {
-        let parent = dir.path().join("runs").join(name);
+        let parent = dir.path().join("remote-segments").join(name);
         fs::create_dir_all(&parent).expect("a directory");
         parent.join(".sapwood-1")
     });
     File::create(&fresh).expect("a file");
     File::create(&stale).and_then(|file| file.set_modified(UNIX_EPOCH)).expect("an old file");
 
-    assert!(listing(&*folder(dir.path(), true), "runs/").await.is_empty());
+    assert!(listing(&*folder(dir.path(), true), "remote-segments/").await.is_empty());
     assert!(stale.exists(), "a read-only store deletes nothing");
-    assert!(listing(&*store, "runs/").await.is_empty());
-    assert!(fresh.exists() && !dir.path().join("runs/stale").exists());
+    assert!(listing(&*store, "remote-segments/").await.is_empty());
+    assert!(fresh.exists() && !dir.path().join("remote-segments/stale").exists());
 }
 
 #[tokio::test]
@@ -124,13 +124,17 @@ async fn a_put_succeeds_while_deletions_remove_its_directories() {
             store.delete(key).await.expect("deleted");
         }
     };
-    tokio::join!(churn("runs/t/0/s/a"), churn("runs/t/0/s/b"), churn("runs/t/1/s/c"));
+    tokio::join!(
+        churn("remote-segments/t/0/s/a"),
+        churn("remote-segments/t/0/s/b"),
+        churn("remote-segments/t/1/s/c")
+    );
 }
 
 #[tokio::test]
 async fn no_key_leads_out_of_the_folder() {
     let (_dir, store) = folder_with_backup().await;
-    for key in ["backups/../../a", "/a", "runs//a"] {
+    for key in ["backups/../../a", "/a", "remote-segments//a"] {
         let error = put(&*store, key, "a").await.expect_err("refused");
         assert_error(&error, StoreErrorKind::Refused, &["invalid"]);
     }
@@ -149,10 +153,10 @@ async fn an_error_of_a_bucket_names_the_remedy_after_one_attempt() {
         (503, "SlowDown", Unavailable, "SlowDown"),
     ] {
         let (store, requests) = failing_bucket(status, code).await;
-        let error = store.get("runs/a", 0..1).await.expect_err("it fails");
+        let error = store.get("remote-segments/a", 0..1).await.expect_err("it fails");
         assert_error(&error, kind, &["cannot read s3://records/prefix/runs/a", remedy]);
         assert_eq!(requests.load(Ordering::Relaxed), 1, "{code}");
-        let listing = store.list("runs/", &Cursor::Start).await.expect_err("it fails");
+        let listing = store.list("remote-segments/", &Cursor::Start).await.expect_err("it fails");
         assert_ne!(listing.kind, NotFound, "{listing}");
         assert!(!format!("{error} {listing} {store:?}").contains(SECRET), "{error} {listing}");
     }
@@ -163,7 +167,7 @@ async fn an_unreachable_store_does_not_stop_the_start() {
     let port = free_port();
     Sapwood::start_with(|properties| set_bucket(properties, port)).expect("the broker serves");
     let store = store_contract::open(|properties| set_bucket(properties, port));
-    let error = store.list("runs/", &Cursor::Start).await.expect_err("nothing listens");
+    let error = store.list("remote-segments/", &Cursor::Start).await.expect_err("nothing listens");
     assert_error(&error, StoreErrorKind::Unavailable, &["remote.store.endpoint"]);
 }
 

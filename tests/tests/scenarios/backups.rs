@@ -30,7 +30,7 @@ fn a_thousand_seeds_pass_with_a_second_cluster() {
 #[test]
 fn damaged_objects_are_repaired_or_shown() {
     judge("damaged_objects", &(0..4), Partial(DamagedObjects));
-    // The response to a repair is lost, and a sweep finds the new run before the leader tries again.
+    // The response to a repair is lost, and a sweep finds the new remote segment before the leader tries again.
     judge("damaged_objects", &(2_260..2_261), Partial(DamagedObjects));
 }
 

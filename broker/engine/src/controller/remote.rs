@@ -83,7 +83,8 @@ pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Resu
         let known = image.remote().log(key);
         match update.map(|update| known.cloned().unwrap_or_default().admit(update)) {
             Some(update)
-                if update.span.is_none() && known.is_some_and(|it| it.start == update.start) => {}
+                if update.epoch_range.is_none()
+                    && known.is_some_and(|it| it.start == update.start) => {}
             Some(update) => {
                 draft.add(RemoteLogRecord { topic_id, partition, update: Some(update) });
             }

@@ -116,7 +116,7 @@ numbered! {
     32: CopyTopics => Result<CopiedTopics, ApiError>;
     /// A broker has read the ACLs and quotas of a link's source.
     33: CopyItems => Result<Vec<String>, ApiError>;
-    /// A broker proposes new runs and log starts for the partitions that it leads.
+    /// A broker proposes new remote segments and log starts for the partitions that it leads.
     42: UpdateRemoteLogs => Result<(), ApiError>;
     /// A broker begins a backup. The reply is the number of its round.
     43: BeginBackup => Result<u64, ApiError>;

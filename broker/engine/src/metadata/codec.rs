@@ -22,7 +22,7 @@ use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
 };
 use storage::dir::DirectoryId;
-use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
+use storage::remote::{EpochRange, EpochRangeId, Generation, RemoteUpdate};
 use uuid::Uuid;
 
 /// An error in decoding metadata records.
@@ -249,10 +249,10 @@ macro_rules! named_numbers {
 named_numbers!(NodeId PartitionIndex LeaderEpoch Offset ProducerId TimestampMs);
 
 structs! {
-    SpanId { epoch, number }
-    Span { id, first, end }
+    EpochRangeId { epoch, number }
+    EpochRange { id, first, end }
     Generation { number, bytes }
-    RemoteUpdate { start, span, generation }
+    RemoteUpdate { start, epoch_range, generation }
 }
 
 impl Field for bool {

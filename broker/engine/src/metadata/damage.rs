@@ -3,51 +3,62 @@
 use std::cmp::Ordering;
 
 use protocol::ids::{Offset, PartitionIndex, TopicId};
-use storage::remote::{RemoteLog, RunName, Span};
+use storage::remote::{EpochRange, RemoteLog, RemoteSegmentName};
 
 use super::backup::{Backup, BackupName};
 use super::codec::{enums, structs};
 use super::map::ChunkedMap;
 
-/// Consecutive offsets within one span of a partition.
+/// Consecutive offsets within one epoch range of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SpanRange {
+pub struct RemoteOffsetRange {
     /// The topic id and the index of the partition.
     pub partition: (TopicId, PartitionIndex),
-    /// The id of the span, and the offsets.
-    pub span: Span,
+    /// The id of the epoch range, and the offsets.
+    pub epoch_range: EpochRange,
 }
 
-impl SpanRange {
-    /// Returns the offsets of a run.
-    pub fn of_run(&RunName { partition, run }: &RunName) -> Self {
-        Self { partition, span: Span { id: run.span, first: run.first, end: run.end } }
+impl RemoteOffsetRange {
+    /// Returns the offsets of a remote segment.
+    pub fn of_remote_segment(
+        &RemoteSegmentName { partition, remote_segment }: &RemoteSegmentName,
+    ) -> Self {
+        Self {
+            partition,
+            epoch_range: EpochRange {
+                id: remote_segment.epoch_range,
+                first: remote_segment.first,
+                end: remote_segment.end,
+            },
+        }
     }
 
-    /// Returns the offsets for which a remote log needs runs, in ascending order.
+    /// Returns the offsets for which a remote log needs remote segments, in ascending order.
     pub fn of_log(
         partition: (TopicId, PartitionIndex),
         log: &RemoteLog,
     ) -> impl Iterator<Item = Self> {
-        log.spans.iter().map(move |span| {
-            Self { partition, span: *span }.between(span.first.max(log.start), span.end)
+        log.epoch_ranges.iter().map(move |epoch_range| {
+            Self { partition, epoch_range: *epoch_range }
+                .between(epoch_range.first.max(log.start), epoch_range.end)
         })
     }
 
-    /// Returns other offsets of the same span.
+    /// Returns other offsets of the same epoch range.
     #[must_use]
     pub fn between(self, first: Offset, end: Offset) -> Self {
-        Self { span: Span { first, end, ..self.span }, ..self }
+        Self { epoch_range: EpochRange { first, end, ..self.epoch_range }, ..self }
     }
 
     /// Compares two ranges. They are equal if they overlap.
     fn compare(&self, other: &Self) -> Ordering {
-        let by_span = (self.partition, self.span.id).cmp(&(other.partition, other.span.id));
-        if by_span.is_ne() {
-            by_span
-        } else if self.span.end <= other.span.first {
+        let by_epoch_range =
+            (self.partition, self.epoch_range.id).cmp(&(other.partition, other.epoch_range.id));
+        if by_epoch_range.is_ne() {
+            by_epoch_range
+        } else if self.epoch_range.end <= other.epoch_range.first {
             Ordering::Less
-        } else if self.span.first >= other.span.end {
+        } else if self.epoch_range.first >= other.epoch_range.end {
             Ordering::Greater
         } else {
             Ordering::Equal
@@ -55,44 +66,47 @@ impl SpanRange {
     }
 }
 
-/// A set of offsets in spans. Its size grows with its ranges, not with the runs in them. Clones share their memory.
+/// A set of offsets in epoch ranges. Its size grows with its ranges, not with the remote segments in them. Clones share their memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SpanRanges(
+pub struct RemoteOffsetRanges(
     /// No range is empty, and none overlaps or touches another.
-    ChunkedMap<SpanRange, ()>,
+    ChunkedMap<RemoteOffsetRange, ()>,
 );
 
-impl SpanRanges {
+impl RemoteOffsetRanges {
     /// Returns whether it has no offsets.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Returns its ranges.
-    pub fn iter(&self) -> impl Iterator<Item = SpanRange> {
+    pub fn iter(&self) -> impl Iterator<Item = RemoteOffsetRange> {
         self.0.iter().map(|(range, ())| *range)
     }
 
     /// Returns the parts of `range` that it has, in ascending order.
-    pub fn within(&self, range: SpanRange) -> impl Iterator<Item = SpanRange> {
+    pub fn within(&self, range: RemoteOffsetRange) -> impl Iterator<Item = RemoteOffsetRange> {
         self.overlapping(range).map(move |own| {
-            own.between(own.span.first.max(range.span.first), own.span.end.min(range.span.end))
+            own.between(
+                own.epoch_range.first.max(range.epoch_range.first),
+                own.epoch_range.end.min(range.epoch_range.end),
+            )
         })
     }
 
     /// Returns whether it has any offset of a range.
-    pub fn overlaps(&self, range: SpanRange) -> bool {
+    pub fn overlaps(&self, range: RemoteOffsetRange) -> bool {
         self.overlapping(range).next().is_some()
     }
 
     /// Returns whether it has all offsets of a range.
-    pub fn contains(&self, range: SpanRange) -> bool {
+    pub fn contains(&self, range: RemoteOffsetRange) -> bool {
         self.within(range).next() == Some(range)
     }
 
     /// Adds offsets.
-    pub fn insert(&mut self, range: SpanRange) {
-        let Span { mut first, mut end, .. } = range.span;
+    pub fn insert(&mut self, range: RemoteOffsetRange) {
+        let EpochRange { mut first, mut end, .. } = range.epoch_range;
         if first >= end || self.contains(range) {
             return;
         }
@@ -101,21 +115,21 @@ impl SpanRanges {
             .between(Offset(first.get().saturating_sub(1)), Offset(end.get().saturating_add(1)));
         for own in Vec::from_iter(self.overlapping(widened)) {
             self.0.remove(&own);
-            first = first.min(own.span.first);
-            end = end.max(own.span.end);
+            first = first.min(own.epoch_range.first);
+            end = end.max(own.epoch_range.end);
         }
         self.0.insert(range.between(first, end), ());
     }
 
     /// Removes offsets.
-    pub fn remove(&mut self, range: SpanRange) {
-        if range.span.first >= range.span.end {
+    pub fn remove(&mut self, range: RemoteOffsetRange) {
+        if range.epoch_range.first >= range.epoch_range.end {
             return;
         }
         for own in Vec::from_iter(self.overlapping(range)) {
             self.0.remove(&own);
-            self.insert(own.between(own.span.first, range.span.first));
-            self.insert(own.between(range.span.end, own.span.end));
+            self.insert(own.between(own.epoch_range.first, range.epoch_range.first));
+            self.insert(own.between(range.epoch_range.end, own.epoch_range.end));
         }
     }
 
@@ -129,21 +143,21 @@ impl SpanRanges {
         rest
     }
 
-    fn overlapping(&self, range: SpanRange) -> impl Iterator<Item = SpanRange> {
+    fn overlapping(&self, range: RemoteOffsetRange) -> impl Iterator<Item = RemoteOffsetRange> {
         self.0.range(move |own| own.compare(&range)).map(|(own, ())| *own)
     }
 }
 
-impl Extend<SpanRange> for SpanRanges {
-    fn extend<T: IntoIterator<Item = SpanRange>>(&mut self, ranges: T) {
+impl Extend<RemoteOffsetRange> for RemoteOffsetRanges {
+    fn extend<T: IntoIterator<Item = RemoteOffsetRange>>(&mut self, ranges: T) {
         for range in ranges {
             self.insert(range);
         }
     }
 }
 
-impl FromIterator<SpanRange> for SpanRanges {
-    fn from_iter<T: IntoIterator<Item = SpanRange>>(ranges: T) -> Self {
+impl FromIterator<RemoteOffsetRange> for RemoteOffsetRanges {
+    fn from_iter<T: IntoIterator<Item = RemoteOffsetRange>>(ranges: T) -> Self {
         let mut set = Self::default();
         set.extend(ranges);
         set
@@ -153,19 +167,19 @@ impl FromIterator<SpanRange> for SpanRanges {
 /// Something that is missing or damaged in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DamagedItem {
-    /// Offsets that no intact run has.
-    Runs(SpanRange),
+    /// Offsets that no intact remote segment has.
+    RemoteSegments(RemoteOffsetRange),
     /// The key of a tail or of a backup.
     Object(String),
 }
 
 structs! {
-    SpanRange { partition, span }
+    RemoteOffsetRange { partition, epoch_range }
 }
 
 enums! {
     DamagedItem: "the kind of a damaged item" {
-        0 => Runs(range),
+        0 => RemoteSegments(range),
         1 => Object(key),
     }
 }
@@ -173,14 +187,14 @@ enums! {
 /// All known damage. An item matters only while a log or a backup needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Damage {
-    runs: SpanRanges,
+    remote_segments: RemoteOffsetRanges,
     objects: ChunkedMap<String, ()>,
 }
 
 impl Damage {
     /// Returns the number of its items.
     pub fn len(&self) -> usize {
-        self.runs.0.len() + self.objects.len()
+        self.remote_segments.0.len() + self.objects.len()
     }
 
     /// Returns whether it has no item.
@@ -188,9 +202,9 @@ impl Damage {
         self.len() == 0
     }
 
-    /// Returns the offsets that no intact run has.
-    pub fn runs(&self) -> &SpanRanges {
-        &self.runs
+    /// Returns the offsets that no intact remote segment has.
+    pub fn remote_segments(&self) -> &RemoteOffsetRanges {
+        &self.remote_segments
     }
 
     /// Returns the keys of the damaged tails and backups.
@@ -206,40 +220,41 @@ impl Damage {
     /// Returns whether it has all of an item.
     pub fn contains(&self, item: &DamagedItem) -> bool {
         match item {
-            DamagedItem::Runs(range) => self.runs.contains(*range),
+            DamagedItem::RemoteSegments(range) => self.remote_segments.contains(*range),
             DamagedItem::Object(key) => self.objects.get(key).is_some(),
         }
     }
 
-    /// Returns the offsets of a remote log that no intact run has, in ascending order.
+    /// Returns the offsets of a remote log that no intact remote segment has, in ascending order.
     pub fn in_log(
         &self,
         partition: (TopicId, PartitionIndex),
         log: &RemoteLog,
-    ) -> impl Iterator<Item = SpanRange> {
-        SpanRange::of_log(partition, log).flat_map(|needed| self.runs.within(needed))
+    ) -> impl Iterator<Item = RemoteOffsetRange> {
+        RemoteOffsetRange::of_log(partition, log)
+            .flat_map(|needed| self.remote_segments.within(needed))
     }
 
     /// Returns whether the restore of a backup would lack records.
     pub fn affects(&self, name: &BackupName, backup: &Backup) -> bool {
         self.has_object(&name.key())
             || backup.tails.iter().any(|tail| self.has_object(&tail.key()))
-            || backup.span_ranges().any(|needed| self.runs.overlaps(needed))
+            || backup.offset_ranges().any(|needed| self.remote_segments.overlaps(needed))
     }
 
     pub(super) fn set(&mut self, item: &DamagedItem, is_damaged: bool) {
         match item {
-            DamagedItem::Runs(range) if is_damaged => self.runs.insert(*range),
-            DamagedItem::Runs(range) => self.runs.remove(*range),
+            DamagedItem::RemoteSegments(range) if is_damaged => self.remote_segments.insert(*range),
+            DamagedItem::RemoteSegments(range) => self.remote_segments.remove(*range),
             DamagedItem::Object(key) if is_damaged => _ = self.objects.insert(key.clone(), ()),
             DamagedItem::Object(key) => _ = self.objects.remove(key),
         }
     }
 
     pub(super) fn items(&self) -> impl Iterator<Item = DamagedItem> {
-        self.runs
+        self.remote_segments
             .iter()
-            .map(DamagedItem::Runs)
+            .map(DamagedItem::RemoteSegments)
             .chain(self.objects().cloned().map(DamagedItem::Object))
     }
 }
@@ -249,28 +264,30 @@ mod tests {
     use std::collections::BTreeSet;
 
     use protocol::ids::LeaderEpoch;
-    use storage::remote::SpanId;
+    use storage::remote::EpochRangeId;
 
     use super::*;
 
-    fn range(span: u64, first: i64, end: i64) -> SpanRange {
-        let id = SpanId { epoch: LeaderEpoch(0), number: span };
-        let span = Span { id, first: Offset(first), end: Offset(end) };
-        SpanRange { partition: (TopicId::ZERO, PartitionIndex(0)), span }
+    fn range(epoch_range: u64, first: i64, end: i64) -> RemoteOffsetRange {
+        let id = EpochRangeId { epoch: LeaderEpoch(0), number: epoch_range };
+        let epoch_range = EpochRange { id, first: Offset(first), end: Offset(end) };
+        RemoteOffsetRange { partition: (TopicId::ZERO, PartitionIndex(0)), epoch_range }
     }
 
-    fn offsets(ranges: impl Iterator<Item = SpanRange>) -> Vec<(u64, i64)> {
+    fn offsets(ranges: impl Iterator<Item = RemoteOffsetRange>) -> Vec<(u64, i64)> {
         let mut offsets = Vec::new();
-        for SpanRange { span, .. } in ranges {
-            offsets
-                .extend((span.first.get()..span.end.get()).map(|offset| (span.id.number, offset)));
+        for RemoteOffsetRange { epoch_range, .. } in ranges {
+            offsets.extend(
+                (epoch_range.first.get()..epoch_range.end.get())
+                    .map(|offset| (epoch_range.id.number, offset)),
+            );
         }
         offsets
     }
 
     #[test]
     fn ranges_behave_like_a_set_of_offsets() {
-        let mut ranges = SpanRanges::default();
+        let mut ranges = RemoteOffsetRanges::default();
         let mut model = BTreeSet::new();
         for step in 0..2_000_i64 {
             let first = step * 37 % 41;

@@ -40,7 +40,7 @@ mod topic_ref;
 
 pub use acl_filter::{AclFilter, PatternFilter};
 pub use config_resource::{ConfigResource, ResourceKind};
-pub use damage::{Damage, DamagedItem, SpanRange, SpanRanges};
+pub use damage::{Damage, DamagedItem, RemoteOffsetRange, RemoteOffsetRanges};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
     Features, KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, REGISTRY_VERSION,

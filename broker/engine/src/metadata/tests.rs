@@ -148,26 +148,34 @@ fn the_encoding_of_trash_records_is_stable() {
 #[test]
 fn the_encoding_of_remote_records_is_stable() {
     use protocol::ids::{Offset, TimestampMs};
-    use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
+    use storage::remote::{EpochRange, EpochRangeId, Generation, RemoteUpdate};
 
-    let span_id = SpanId { epoch: LeaderEpoch(4), number: 5 };
-    let span = Span { id: span_id, first: Offset(6), end: Offset(7) };
+    let epoch_range_id = EpochRangeId { epoch: LeaderEpoch(4), number: 5 };
+    let epoch_range = EpochRange { id: epoch_range_id, first: Offset(6), end: Offset(7) };
     let generation = Some(Generation { number: 9, bytes: 10 });
-    let update =
-        Some(RemoteUpdate { start: Offset(3), span: Some((span, LeaderEpoch(8))), generation });
+    let update = Some(RemoteUpdate {
+        start: Offset(3),
+        epoch_range: Some((epoch_range, LeaderEpoch(8))),
+        generation,
+    });
     let (topic_id, partition) = (id(1), PartitionIndex(2));
-    let runs = DamagedItem::Runs(SpanRange { partition: (topic_id, partition), span });
+    let remote_segments = DamagedItem::RemoteSegments(RemoteOffsetRange {
+        partition: (topic_id, partition),
+        epoch_range,
+    });
     let records: [Record; 5] = [
         RemoteLogRecord { topic_id, partition, update }.into(),
         RemoteLogRecord { topic_id, partition, update: None }.into(),
         BackupRecord { chain: id(1).0, round: 2, time: TimestampMs(3) }.into(),
-        DamageRecord { item: runs, is_damaged: true }.into(),
+        DamageRecord { item: remote_segments, is_damaged: true }.into(),
         DamageRecord { item: DamagedItem::Object("k".to_owned()), is_damaged: false }.into(),
     ];
     let id1 = "00000000000000000000000000000001";
-    let span = "00000004 0000000000000005 0000000000000006 0000000000000007 00000008";
+    let epoch_range = "00000004 0000000000000005 0000000000000006 0000000000000007 00000008";
     let golden = [
-        format!("4d1a00 {id1} 00000002 01 0000000000000003 01 {span} 01 00000009 000000000000000a"),
+        format!(
+            "4d1a00 {id1} 00000002 01 0000000000000003 01 {epoch_range} 01 00000009 000000000000000a"
+        ),
         format!("171a00 {id1} 00000002 00"),
         format!("221b00 {id1} 0000000000000002 0000000000000003"),
         format!(

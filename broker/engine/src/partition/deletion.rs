@@ -52,7 +52,7 @@ pub struct Deletion {
 pub struct Offloaded {
     /// The offsets whose local copies are gone.
     pub removed: Range<Offset>,
-    /// The offsets that only wait for the confirmation of their runs.
+    /// The offsets that only wait for the confirmation of their remote segments.
     pub unconfirmed: Range<Offset>,
 }
 
@@ -91,7 +91,7 @@ impl<W: Waiter> Partition<W> {
             },
             is_damaged: self.log.suspect_from().is_some(),
             offsets,
-            // Only a limit needs the sum over all runs.
+            // Only a limit needs the sum over all remote segments.
             bytes: broker.policy.retention_bytes.map_or(0, |_| self.size_bytes()),
             is_unlisted: has_history && self.tier().is_some_and(|tier| !tier.is_listed()),
         }
@@ -123,7 +123,7 @@ impl<W: Waiter> Partition<W> {
         self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
     }
 
-    /// Removes the local copies of the uploaded records that a reason asks for, as far as their runs are `confirmed`: the leader has
+    /// Removes the local copies of the uploaded records that a reason asks for, as far as their remote segments are `confirmed`: the leader has
     /// just read them back. The upload of the other records becomes urgent. Blocks.
     pub fn offload(
         &mut self,

@@ -1,4 +1,4 @@
-//! Doubt: a replica that may lack acknowledged records compares its log with the other complete replicas before it leads.
+//! Verification: a replica that may lack acknowledged records compares its log with the other complete replicas before it leads.
 //!
 //! The controller assumes that every in-sync or eligible replica has all acknowledged records. After a crash, a replica cannot check that
 //! alone: a file that was damaged or shortened looks like a write that never finished. If it led, the intact replicas would truncate
@@ -41,7 +41,7 @@ pub struct Comparison<'a> {
     pub peers: &'a [Option<IntactRange>],
     /// The log end offset in the first response of a trusted peer. Under load, a follower never reaches the latest one.
     pub target: Option<Offset>,
-    /// True if the doubt has lasted for a session timeout.
+    /// True if the verification has lasted for a session timeout.
     pub has_waited: bool,
 }
 
@@ -50,7 +50,7 @@ pub struct Comparison<'a> {
 pub enum Verdict {
     /// Compare again later.
     Wait,
-    /// End the doubt: the replica is as good as any other.
+    /// End the verification: the replica is as good as any other.
     Trust,
     /// Drop the evidence of damage, because the peers have deleted those records too.
     Dismiss,

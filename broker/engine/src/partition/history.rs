@@ -1,20 +1,20 @@
-//! The history of a partition: the records before its local start, which only its leader reads, from the runs in the store.
+//! The history of a partition: the records before its local start, which only its leader reads, from the remote segments in the store.
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use storage::log::{ReadLimits, Unread};
-use storage::remote::{Run, RunName};
+use storage::remote::{RemoteSegment, RemoteSegmentName};
 
-use super::tier::KnownRun;
+use super::tier::KnownSegment;
 use super::{Partition, Seek, Tier, Waiter};
 
-/// A planned read from one run.
+/// A planned read from one remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemotePlan {
     /// The topic id and the index of the partition.
     pub partition: (TopicId, PartitionIndex),
-    /// The run with the first offset, and then those that a reader needs next. Empty if that run is unknown.
-    pub runs: Vec<Run>,
-    /// True if the leader knows all runs, so that an unknown one is missing.
+    /// The remote segment with the first offset, and then those that a reader needs next. Empty if that remote segment is unknown.
+    pub remote_segments: Vec<RemoteSegment>,
+    /// True if the leader knows all remote segments, so that an unknown one is missing.
     pub is_listed: bool,
     /// The first offset. The batch that contains it is returned whole.
     pub from: Offset,
@@ -25,12 +25,15 @@ pub struct RemotePlan {
 }
 
 impl RemotePlan {
-    /// The maximum number of runs after the first one.
+    /// The maximum number of remote segments after the first one.
     pub const AHEAD_MAX: usize = 8;
 
-    /// Returns the names of its runs.
-    pub fn names(&self) -> impl Iterator<Item = RunName> {
-        self.runs.iter().map(|run| RunName { partition: self.partition, run: *run })
+    /// Returns the names of its remote segments.
+    pub fn names(&self) -> impl Iterator<Item = RemoteSegmentName> {
+        self.remote_segments.iter().map(|remote_segment| RemoteSegmentName {
+            partition: self.partition,
+            remote_segment: *remote_segment,
+        })
     }
 }
 
@@ -44,12 +47,15 @@ impl<W: Waiter> Partition<W> {
     pub(super) fn plan_remote(&self, from: Offset) -> Option<RemotePlan> {
         let up_to = self.log.start_offset();
         let tier = self.tier().filter(|_| from < up_to)?;
-        let positions = tier.position_of(from).unwrap_or(tier.runs.len())..tier.runs.len();
-        let runs = positions.map(|at| tier.run_at(at));
-        let runs = runs.take_while(|run| run.first < up_to).take(1 + RemotePlan::AHEAD_MAX);
+        let positions = tier.position_of(from).unwrap_or(tier.remote_segments.len())
+            ..tier.remote_segments.len();
+        let remote_segments = positions.map(|at| tier.remote_segment_at(at));
+        let remote_segments = remote_segments
+            .take_while(|remote_segment| remote_segment.first < up_to)
+            .take(1 + RemotePlan::AHEAD_MAX);
         Some(RemotePlan {
             partition: (self.topic_id, self.id.partition),
-            runs: runs.collect(),
+            remote_segments: remote_segments.collect(),
             is_listed: tier.is_listed(),
             from,
             limits: ReadLimits { max_bytes: 0, up_to, at_least_one: true },
@@ -58,45 +64,53 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Plans a read at the first place of the history, from `from` on, that may have a record with at least this timestamp. An
-    /// unknown run may have any.
+    /// unknown remote segment may have any.
     pub fn history_reaching(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
         let tier = self.tier_with_history()?;
         let mut from = from.max(self.offsets().start);
-        for run in tier.runs.range(tier.runs.partition_point(|run| run.end <= from)..) {
-            if run.first > from || run.youngest >= time {
+        for remote_segment in tier.remote_segments.range(
+            tier.remote_segments.partition_point(|remote_segment| remote_segment.end <= from)..,
+        ) {
+            if remote_segment.first > from || remote_segment.youngest >= time {
                 break;
             }
-            from = run.end;
+            from = remote_segment.end;
         }
         self.plan_remote(from)
     }
 
-    /// Returns an upper bound for the timestamps in the known runs of the history.
+    /// Returns an upper bound for the timestamps in the known remote segments of the history.
     pub fn youngest_in_history(&self) -> Option<TimestampMs> {
-        let runs = self.tier_with_history()?.runs.iter();
-        runs.take_while(|run| run.first < self.log.start_offset()).map(|run| run.youngest).max()
+        let remote_segments = self.tier_with_history()?.remote_segments.iter();
+        remote_segments
+            .take_while(|remote_segment| remote_segment.first < self.log.start_offset())
+            .map(|remote_segment| remote_segment.youngest)
+            .max()
     }
 
-    /// Describes an unread record of the history by the names of the runs alone. Its time lies between those of two runs.
+    /// Describes an unread record of the history by the names of the remote segments alone. Its time lies between those of two remote segments.
     pub fn unread_in_history(&self, offset: Offset) -> Option<Unread> {
         let tier = self.tier_with_history()?;
         let at = tier.position_of(offset)?;
-        let runs = &tier.runs;
-        let KnownRun { first, end, youngest, .. } = runs[at];
-        let oldest = runs[at.saturating_sub(1)].youngest.min(youngest);
+        let remote_segments = &tier.remote_segments;
+        let KnownSegment { first, end, youngest, .. } = remote_segments[at];
+        let oldest = remote_segments[at.saturating_sub(1)].youngest.min(youngest);
         let part = (offset.get() - first.get()) as f64 / (end.get() - first.get()) as f64;
         let elapsed = (youngest.get().saturating_sub(oldest.get()) as f64 * part) as i64;
-        let later = runs.range(at + 1..).take_while(|run| run.end <= self.log.start_offset());
+        let later = remote_segments
+            .range(at + 1..)
+            .take_while(|remote_segment| remote_segment.end <= self.log.start_offset());
         Some(Unread {
             offset,
             timestamp: TimestampMs(oldest.get().saturating_add(elapsed)),
             youngest,
-            later_bytes: later.map(|run| u64::from(run.bytes)).sum::<u64>() + self.log.size_bytes(),
+            later_bytes: later.map(|remote_segment| u64::from(remote_segment.bytes)).sum::<u64>()
+                + self.log.size_bytes(),
         })
     }
 
-    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The names of the runs tell where an epoch
-    /// ends, because no run has records of two epochs. Fails if those runs are not listed yet.
+    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The names of the remote segments tell where an epoch
+    /// ends, because no remote segment has records of two epochs. Fails if those remote segments are not listed yet.
     pub fn end_of_epoch_in_history(
         &self,
         epoch: LeaderEpoch,
@@ -110,12 +124,14 @@ impl<W: Waiter> Partition<W> {
         if !tier.is_listed() && tier.search_range(seek).is_some() {
             return Err(seek);
         }
-        let later = tier.runs.partition_point(|run| run.last_epoch <= epoch);
+        let later = tier
+            .remote_segments
+            .partition_point(|remote_segment| remote_segment.last_epoch <= epoch);
         let unknown = tier.unknown_before(later);
         let end = unknown.end.max(self.offsets().start).min(self.log.start_offset());
-        // A missing run may have records of that epoch, and a consumer must not take them for truncated.
+        // A missing remote segment may have records of that epoch, and a consumer must not take them for truncated.
         let before = later.checked_sub(1).filter(|_| unknown.is_empty());
-        Ok(Some((before.map_or(epoch, |at| tier.runs[at].last_epoch), end)))
+        Ok(Some((before.map_or(epoch, |at| tier.remote_segments[at].last_epoch), end)))
     }
 
     fn tier_with_history(&self) -> Option<&Tier> {
@@ -128,35 +144,44 @@ impl<W: Waiter> Partition<W> {
 mod tests {
     use protocol::ErrorCode;
     use protocol::ids::LeaderEpoch;
-    use storage::remote::{RemoteLog, Span, SpanId};
+    use storage::remote::{EpochRange, EpochRangeId, RemoteLog};
 
     use super::*;
     use crate::partition::tests::{READER, Woken, led, wanted};
     use crate::partition::{Fetch, Fetched, Listing, OffsetSpec};
 
     const EPOCH: LeaderEpoch = LeaderEpoch(1);
-    const SPAN: SpanId = SpanId { epoch: EPOCH, number: 7 };
+    const EPOCH_RANGE: EpochRangeId = EpochRangeId { epoch: EPOCH, number: 7 };
 
-    /// Returns a log from 5 to 50, which is uploaded up to 40 and local from 25 on. Its runs are not listed.
+    /// Returns a log from 5 to 50, which is uploaded up to 40 and local from 25 on. Its remote segments are not listed.
     fn tiered() -> Partition<Woken> {
         let mut partition = led(50);
-        let spans = [Span { id: SPAN, first: Offset(0), end: Offset(40) }].into();
+        let epoch_ranges =
+            [EpochRange { id: EPOCH_RANGE, first: Offset(0), end: Offset(40) }].into();
         let remote =
-            RemoteLog { start: Offset(5), last_epoch: EPOCH, spans, ..RemoteLog::default() };
+            RemoteLog { start: Offset(5), last_epoch: EPOCH, epoch_ranges, ..RemoteLog::default() };
         partition.take_over_remote(Some(&remote));
         partition.advance_local_start(Offset(25));
         partition
     }
 
-    /// Returns a run of ten records, whose largest timestamp is a hundred times its end.
-    fn run(first: i64) -> Run {
+    /// Returns a remote segment of ten records, whose largest timestamp is a hundred times its end.
+    fn remote_segment(first: i64) -> RemoteSegment {
         let (end, youngest) = (Offset(first + 10), TimestampMs((first + 10) * 100));
-        Run { span: SPAN, first: Offset(first), end, last_epoch: EPOCH, youngest, bytes: 700 }
+        RemoteSegment {
+            epoch_range: EPOCH_RANGE,
+            first: Offset(first),
+            end,
+            last_epoch: EPOCH,
+            youngest,
+            bytes: 700,
+        }
     }
 
     fn listed(firsts: &[i64]) -> Partition<Woken> {
         let mut partition = tiered();
-        partition.note_runs(EPOCH, firsts.iter().copied().map(run).collect());
+        partition
+            .record_remote_segments(EPOCH, firsts.iter().copied().map(remote_segment).collect());
         partition.finish_listing(EPOCH, Offset(40));
         partition
     }
@@ -180,7 +205,10 @@ mod tests {
         let partition = listed(&[0, 10, 20, 30]);
         assert_eq!(fetch(&partition, 4).err(), Some(ErrorCode::OffsetOutOfRange));
         let plan = plan(&partition, 12);
-        assert_eq!((plan.limits.up_to, plan.runs), (Offset(25), vec![run(10), run(20)]));
+        assert_eq!(
+            (plan.limits.up_to, plan.remote_segments),
+            (Offset(25), vec![remote_segment(10), remote_segment(20)])
+        );
         let local = fetch(&partition, 25).expect("it is in the log");
         assert!(local.remote.is_none() && local.plan.is_some());
     }
@@ -188,8 +216,8 @@ mod tests {
     #[test]
     fn an_unknown_run_is_not_out_of_range() {
         let (unlisted, missing) = (plan(&tiered(), 12), plan(&listed(&[0, 20, 30]), 12));
-        assert_eq!((unlisted.is_listed, unlisted.runs), (false, vec![]));
-        assert_eq!((missing.is_listed, missing.runs), (true, vec![]));
+        assert_eq!((unlisted.is_listed, unlisted.remote_segments), (false, vec![]));
+        assert_eq!((missing.is_listed, missing.remote_segments), (true, vec![]));
     }
 
     #[test]

@@ -200,7 +200,7 @@ mod tests {
     use protocol::ids::NodeId;
 
     use storage::producer::Origin;
-    use storage::remote::{RemoteLog, Span, SpanId};
+    use storage::remote::{EpochRange, EpochRangeId, RemoteLog};
 
     use super::super::Leadership;
     use super::super::tests::trim;
@@ -310,9 +310,9 @@ mod tests {
         for offset in 0..3 {
             copy(&mut partition, offset, 2).expect("copied");
         }
-        let id = SpanId { epoch: LeaderEpoch(4), number: 1 };
-        let spans = [Span { id, first: Offset::ZERO, end: Offset(end) }].into();
-        let remote = RemoteLog { last_epoch: LeaderEpoch(2), spans, ..RemoteLog::default() };
+        let id = EpochRangeId { epoch: LeaderEpoch(4), number: 1 };
+        let epoch_ranges = [EpochRange { id, first: Offset::ZERO, end: Offset(end) }].into();
+        let remote = RemoteLog { last_epoch: LeaderEpoch(2), epoch_ranges, ..RemoteLog::default() };
         partition.take_over_remote(Some(&remote));
         partition
     }

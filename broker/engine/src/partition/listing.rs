@@ -71,7 +71,7 @@ impl<W: Waiter> Partition<W> {
             true => known(offset, LeaderEpoch::NONE),
             false => known(offset, self.log.epochs().epoch_at(offset).unwrap_or(epoch)),
         };
-        let uploaded = self.tier().map(Tier::log).filter(|log| !log.spans.is_empty());
+        let uploaded = self.tier().map(Tier::log).filter(|log| !log.epoch_ranges.is_empty());
         Ok(match spec {
             OffsetSpec::Earliest => at(offsets.start),
             OffsetSpec::EarliestLocal => at(offsets.local_start),

@@ -1,9 +1,9 @@
-//! The rule for when a run is due. Each run costs a request, so a quiet partition waits until its records are old.
+//! The rule for when a remote segment is due. Each remote segment costs a request, so a quiet partition waits until its records are old.
 
 use std::time::Duration;
 
-/// The size at which a run is due after an hour.
-const SMALL_RUN_BYTES: u64 = 1 << 20;
+/// The size at which a remote segment is due after an hour.
+const SMALL_SEGMENT_BYTES: u64 = 1 << 20;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -14,19 +14,19 @@ pub struct PendingRecords {
     pub bytes: u64,
     /// The time for which the oldest one has waited.
     pub age: Duration,
-    /// Set if local retention or a full disk waits for them: the time after which that makes a run due.
+    /// Set if local retention or a full disk waits for them: the time after which that makes a remote segment due.
     pub awaited_in: Option<Duration>,
 }
 
 impl PendingRecords {
-    /// The age at which a run of any size is due.
+    /// The age at which a remote segment of any size is due.
     pub const AGE_MAX: Duration = Duration::from_secs(86_400);
 
-    /// Returns the time until a run is due, unless more records arrive. `object_bytes` is the size of a full run.
+    /// Returns the time until a remote segment is due, unless more records arrive. `object_bytes` is the size of a full remote segment.
     pub fn wait(&self, object_bytes: u64) -> Duration {
         let age_max = match self.bytes {
             bytes if bytes >= object_bytes => Duration::ZERO,
-            SMALL_RUN_BYTES.. => HOUR,
+            SMALL_SEGMENT_BYTES.. => HOUR,
             _ => Self::AGE_MAX,
         };
         age_max.saturating_sub(self.age).min(self.awaited_in.unwrap_or(Duration::MAX))

@@ -12,7 +12,7 @@
 //! The last reason applies only to copies: followers, and leaders that copy over a link. The others apply only to the original, need
 //! `delete` in `cleanup.policy`, and end at the high watermark. Ages are those of the records' timestamps, as in Kafka.
 //!
-//! The runs of an uploaded log count like segments, so a deletion that needs ages or sizes waits until they are listed. An [`Offload`]
+//! The remote segments of an uploaded log count like segments, so a deletion that needs ages or sizes waits until they are listed. An [`Offload`]
 //! removes only the local copies of records, and only of those that the store is known to have.
 
 use protocol::ErrorCode;
@@ -107,9 +107,9 @@ pub(super) struct Facts {
     /// True if the log is suspect, so that its sizes and timestamps may be wrong.
     pub(super) is_damaged: bool,
     pub(super) offsets: Offsets,
-    /// The size of all segments, and of the runs before them.
+    /// The size of all segments, and of the remote segments before them.
     pub(super) bytes: u64,
-    /// True if the log begins with runs whose ages and sizes are unknown.
+    /// True if the log begins with remote segments whose ages and sizes are unknown.
     pub(super) is_unlisted: bool,
 }
 
@@ -311,7 +311,7 @@ mod tests {
         ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
         ("a link", |it| it.standing = Standing::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
         ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
-        ("unlisted runs", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
+        ("unlisted remote segments", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
         ("a history", |it| it.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
         ("an undelete", |it| it.broker.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
         ("an undelete on a full disk", |it| (it.broker.is_undeleted, it.broker.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),

@@ -3,24 +3,24 @@
 //! ```text
 //!  log start          local start      committed    position            end
 //!      │─── history ───────│───────────────│────────────│─────────────────│
-//!      │──────────── runs that count ──────│─ uploaded ─│
+//!      │──────────── remote segments that count ──────│─ uploaded ─│
 //! ```
 //!
-//! The leader only *proposes* a new log start or new runs. They count once the metadata has them, and only then are local records
+//! The leader only *proposes* a new log start or new remote segments. They count once the metadata has them, and only then are local records
 //! deleted. Nothing here outlasts a leadership. A [compacted] log differs in a few rules.
 
 mod compacted;
-mod known_runs;
+mod known_segments;
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::SegmentAge;
-use storage::remote::{RemoteLog, RemoteUpdate, Run, Span, SpanId};
+use storage::remote::{EpochRange, EpochRangeId, RemoteLog, RemoteSegment, RemoteUpdate};
 
-pub(super) use self::known_runs::KnownRun;
-pub use self::known_runs::Seek;
+pub(super) use self::known_segments::KnownSegment;
+pub use self::known_segments::Seek;
 use super::{Partition, Waiter};
 
 /// The state of an uploaded partition.
@@ -31,15 +31,15 @@ pub struct Tier {
     log: RemoteLog,
     /// The log start that the rule for deletion has allowed.
     pub(super) wanted_start: Offset,
-    /// The runs that count, as far as they are known, in ascending order. Those of a compacted log are never known.
-    pub(super) runs: VecDeque<KnownRun>,
-    /// True if `runs` has all that the store has.
+    /// The remote segments that count, as far as they are known, in ascending order. Those of a compacted log are never known.
+    pub(super) remote_segments: VecDeque<KnownSegment>,
+    /// True if `remote_segments` has all that the store has.
     is_listed: bool,
-    /// The span that this leader extends. It ends with the last upload.
-    span: Option<Span>,
-    /// The runs of that span that do not count yet.
-    uploaded: Vec<Run>,
-    /// The end of the run that is being written. A repeated attempt must not write a second one that overlaps it.
+    /// The epoch range that this leader extends. It ends with the last upload.
+    epoch_range: Option<EpochRange>,
+    /// The remote segments of that epoch range that do not count yet.
+    uploaded: Vec<RemoteSegment>,
+    /// The end of the remote segment that is being written. A repeated attempt must not write a second one that overlaps it.
     next_end: Option<Offset>,
     /// The offset up to which local retention, a full disk or the cleaner waits for uploads.
     pub(super) awaited: Offset,
@@ -47,7 +47,7 @@ pub struct Tier {
     copy_end: Option<Offset>,
 }
 
-/// The records that the next run may have.
+/// The records that the next remote segment may have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Upload {
     /// The leader's epoch.
@@ -70,10 +70,10 @@ impl Tier {
         Self {
             epoch,
             wanted_start: log.start,
-            runs: VecDeque::new(),
-            is_listed: log.spans.is_empty(),
+            remote_segments: VecDeque::new(),
+            is_listed: log.epoch_ranges.is_empty(),
             log,
-            span: None,
+            epoch_range: None,
             uploaded: Vec::new(),
             next_end: None,
             awaited: Offset::ZERO,
@@ -86,15 +86,20 @@ impl Tier {
         &self.log
     }
 
-    /// Returns the size of the runs that count, if it is known.
+    /// Returns the size of the remote segments that count, if it is known.
     pub fn stored_bytes(&self) -> Option<u64> {
-        match self.log.is_compacted && !self.log.spans.is_empty() {
+        match self.log.is_compacted && !self.log.epoch_ranges.is_empty() {
             true => Some(self.log.generation.bytes),
-            false => self.is_listed.then(|| self.runs.iter().map(|run| u64::from(run.bytes)).sum()),
+            false => self.is_listed.then(|| {
+                self.remote_segments
+                    .iter()
+                    .map(|remote_segment| u64::from(remote_segment.bytes))
+                    .sum()
+            }),
         }
     }
 
-    /// Returns whether the runs of earlier leaders are known, so that a gap is a missing run.
+    /// Returns whether the remote segments of earlier leaders are known, so that a gap is a missing remote segment.
     pub fn is_listed(&self) -> bool {
         self.is_listed
     }
@@ -107,48 +112,58 @@ impl Tier {
     /// Returns the offset at which the remote log may end once all uploads and proposals have arrived. A log must never be truncated
     /// below it.
     pub fn reach(&self) -> Offset {
-        let begun = self.next_end.or(self.span.map(|span| span.end)).unwrap_or_default();
+        let begun = self
+            .next_end
+            .or(self.epoch_range.map(|epoch_range| epoch_range.end))
+            .unwrap_or_default();
         self.log.end().max(begun).max(self.wanted_start).max(self.copy_end.unwrap_or_default())
     }
 
-    /// Returns the log start offset. A log without runs starts at its local start.
+    /// Returns the log start offset. A log without remote segments starts at its local start.
     pub(super) fn start(&self, local_start: Offset) -> Offset {
         if self.log.may_have_history() { self.log.start.min(local_start) } else { local_start }
     }
 
-    /// Returns the end of the known runs that cover the log from `from` on without a gap.
+    /// Returns the end of the known remote segments that cover the log from `from` on without a gap.
     pub(super) fn covered_from(&self, from: Offset) -> Offset {
         let mut end = from;
-        for run in self.runs.range(self.runs.partition_point(|run| run.end <= from)..) {
-            if run.first > end {
+        for remote_segment in self.remote_segments.range(
+            self.remote_segments.partition_point(|remote_segment| remote_segment.end <= from)..,
+        ) {
+            if remote_segment.first > end {
                 break;
             }
-            end = run.end;
+            end = remote_segment.end;
         }
         end
     }
 
-    /// Describes the runs before the local start like segments. One that reaches beyond it has no size, so no record counts twice.
+    /// Describes the remote segments before the local start like segments. One that reaches beyond it has no size, so no record counts twice.
     fn history(&self, local_start: Offset) -> impl Iterator<Item = SegmentAge> {
         let has_history = self.start(local_start) < local_start;
-        let earlier =
-            self.runs.iter().take_while(move |run| has_history && run.first < local_start);
-        earlier.map(move |run| {
-            let bytes = u64::from(if run.end <= local_start { run.bytes } else { 0 });
-            let live = (run.end.get() - self.log.start.max(run.first).get()) as f64;
-            let live_bytes =
-                (bytes as f64 * live / (run.end.get() - run.first.get()) as f64) as u64;
+        let earlier = self
+            .remote_segments
+            .iter()
+            .take_while(move |remote_segment| has_history && remote_segment.first < local_start);
+        earlier.map(move |remote_segment| {
+            let bytes =
+                u64::from(if remote_segment.end <= local_start { remote_segment.bytes } else { 0 });
+            let live =
+                (remote_segment.end.get() - self.log.start.max(remote_segment.first).get()) as f64;
+            let live_bytes = (bytes as f64 * live
+                / (remote_segment.end.get() - remote_segment.first.get()) as f64)
+                as u64;
             SegmentAge {
-                end: run.end.min(local_start),
+                end: remote_segment.end.min(local_start),
                 bytes,
                 live_bytes,
-                youngest: Some(run.youngest),
+                youngest: Some(remote_segment.youngest),
             }
         })
     }
 
     fn position(&self, local_start: Offset) -> Offset {
-        let uploaded = self.span.map(|span| span.end).unwrap_or_default();
+        let uploaded = self.epoch_range.map(|epoch_range| epoch_range.end).unwrap_or_default();
         let counted = if self.copy_end.is_some() { Offset::ZERO } else { self.log.end() };
         uploaded.max(counted).max(self.wanted_start).max(local_start)
     }
@@ -157,25 +172,39 @@ impl Tier {
         let known_end = self.log.end();
         self.log = log.clone();
         self.wanted_start = self.wanted_start.max(log.start);
-        while self.runs.pop_front_if(|run| run.end <= log.start).is_some() {}
-        let committed = Vec::from_iter(self.uploaded.extract_if(.., |run| log.contains(run)));
-        self.add_runs(committed);
-        self.uploaded.retain(|run| run.end > log.start);
-        let Some(last) = log.spans.last() else {
+        while self
+            .remote_segments
+            .pop_front_if(|remote_segment| remote_segment.end <= log.start)
+            .is_some()
+        {}
+        let committed = Vec::from_iter(
+            self.uploaded.extract_if(.., |remote_segment| log.contains(remote_segment)),
+        );
+        self.add_remote_segments(committed);
+        self.uploaded.retain(|remote_segment| remote_segment.end > log.start);
+        let Some(last) = log.epoch_ranges.last() else {
             self.is_listed = true;
             return;
         };
-        // This leader has abandoned that span, and yet its proposal has arrived.
-        if last.end > known_end && self.runs.back().is_none_or(|run| run.end < last.end) {
+        // This leader has abandoned that epoch range, and yet its proposal has arrived.
+        if last.end > known_end
+            && self
+                .remote_segments
+                .back()
+                .is_none_or(|remote_segment| remote_segment.end < last.end)
+        {
             self.is_listed = false;
         }
-        if self.span.is_some_and(|span| span.id != last.id && span.first < last.end) {
-            self.abandon_span();
+        if self
+            .epoch_range
+            .is_some_and(|epoch_range| epoch_range.id != last.id && epoch_range.first < last.end)
+        {
+            self.abandon_epoch_range();
         }
     }
 
-    fn abandon_span(&mut self) {
-        (self.span, self.next_end) = (None, None);
+    fn abandon_epoch_range(&mut self) {
+        (self.epoch_range, self.next_end) = (None, None);
         self.uploaded.clear();
     }
 }
@@ -192,27 +221,36 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end. No log
-    /// continues a compacted one without a span, whose start may stem from other records.
+    /// continues a compacted one without an epoch range, whose start may stem from other records.
     pub fn diverges_from(&self, remote: &RemoteLog) -> bool {
-        if remote.is_compacted && remote.spans.is_empty() {
+        if remote.is_compacted && remote.epoch_ranges.is_empty() {
             return true;
         }
         let end = remote.end();
-        let overlaps = !remote.spans.is_empty() && self.log.start_offset() < end;
+        let overlaps = !remote.epoch_ranges.is_empty() && self.log.start_offset() < end;
         let last = overlaps.then(|| self.log.epochs().epoch_at(Offset(end.get() - 1))).flatten();
         let is_comparable = remote.last_epoch != LeaderEpoch::NONE;
         self.log.end_offset() < end
             || last.is_some_and(|epoch| is_comparable && epoch != remote.last_epoch)
     }
 
-    /// Returns the offset up to which this log is sure to have the same records as the remote one, of which `runs` are known.
+    /// Returns the offset up to which this log is sure to have the same records as the remote one, of which `remote_segments` are known.
     ///
-    /// Up to the end of an epoch, a log is a prefix of the log of that epoch's leader (KIP-101). So is the remote log, up to the end of a
-    /// span that this leader has uploaded, or of a run whose last record it has written.
-    pub fn common_end_with_store(&self, remote: &RemoteLog, runs: &[Run]) -> Offset {
+    /// Up to the end of an epoch, a log is a prefix of the log of that epoch's leader (KIP-101). So is the remote log, up to the end of an epoch range that this leader has uploaded, or of a remote segment whose last record it has written.
+    pub fn common_end_with_store(
+        &self,
+        remote: &RemoteLog,
+        remote_segments: &[RemoteSegment],
+    ) -> Offset {
         let mut prefixes = vec![(remote.last_epoch, remote.end())];
-        prefixes.extend(remote.spans.iter().map(|span| (span.id.epoch, span.end)));
-        prefixes.extend(runs.iter().map(|run| (run.last_epoch, run.end)));
+        prefixes.extend(
+            remote.epoch_ranges.iter().map(|epoch_range| (epoch_range.id.epoch, epoch_range.end)),
+        );
+        prefixes.extend(
+            remote_segments
+                .iter()
+                .map(|remote_segment| (remote_segment.last_epoch, remote_segment.end)),
+        );
         let mut common_end = Offset::ZERO;
         for (epoch, remote_end) in prefixes {
             let local = self.log.epochs().end_offset_for(epoch, self.log.end_offset());
@@ -263,16 +301,20 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Notes runs that the store has: a page of a listing, or a repair.
-    pub fn note_runs(&mut self, epoch: LeaderEpoch, runs: Vec<Run>) {
+    /// Notes remote segments that the store has: a page of a listing, or a repair.
+    pub fn record_remote_segments(
+        &mut self,
+        epoch: LeaderEpoch,
+        remote_segments: Vec<RemoteSegment>,
+    ) {
         if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
-            tier.add_runs(runs);
+            tier.add_remote_segments(remote_segments);
         }
     }
 
-    /// Notes that the damage of these offsets has ended. Returns whether the leader must list its runs again.
+    /// Notes that the damage of these offsets has ended. Returns whether the leader must list its remote segments again.
     ///
-    /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded runs were repaired by others.
+    /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded remote segments were repaired by others.
     pub fn note_end_of_damage(&mut self, offsets: Range<Offset>) -> bool {
         let local_start = self.log.start_offset();
         let Some(tier) = self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) else {
@@ -283,15 +325,16 @@ impl<W: Waiter> Partition<W> {
         if first >= end || (first >= local_start && tier.covered_from(first) >= end) {
             return false;
         }
-        tier.runs.retain(|run| run.end <= first || run.first >= end);
+        tier.remote_segments
+            .retain(|remote_segment| remote_segment.end <= first || remote_segment.first >= end);
         tier.is_listed = false;
         true
     }
 
-    /// Notes that all pages of a listing are [noted](Self::note_runs). It began when the remote log ended at `as_of`.
+    /// Notes that all pages of a listing are [noted](Self::record_remote_segments). It began when the remote log ended at `as_of`.
     pub fn finish_listing(&mut self, epoch: LeaderEpoch, as_of: Offset) {
         if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
-            // An abandoned span may have been committed since.
+            // An abandoned epoch range may have been committed since.
             tier.is_listed = tier.covered_from(as_of.max(tier.log.start)) >= tier.log.end();
         }
     }
@@ -301,7 +344,8 @@ impl<W: Waiter> Partition<W> {
         let epoch = self.leader().ok()?.epoch();
         let (tier, local_start) = (self.tier(), self.log.start_offset());
         let from = tier.map_or(local_start, |tier| tier.position(local_start));
-        let continued = tier.filter(|tier| tier.span.is_some_and(|span| span.end == from));
+        let continued =
+            tier.filter(|tier| tier.epoch_range.is_some_and(|epoch_range| epoch_range.end == from));
         let next_end = continued.and_then(|tier| tier.next_end);
         let up_to = next_end.unwrap_or_else(|| self.compactable());
         (from < up_to && self.log.suspect_from().is_none()).then(|| Upload {
@@ -315,9 +359,14 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Reserves the offsets of a run that was read for `upload`, and ends at `end`. Returns its span, or `None` if the upload is
-    /// outdated. `random` is used if the run begins a new span.
-    pub fn begin_upload(&mut self, upload: &Upload, end: Offset, random: u64) -> Option<SpanId> {
+    /// Reserves the offsets of a remote segment that was read for `upload`, and ends at `end`. Returns its epoch range, or `None` if the upload is
+    /// outdated. `random` is used if the remote segment begins a new epoch range.
+    pub fn begin_upload(
+        &mut self,
+        upload: &Upload,
+        end: Offset,
+        random: u64,
+    ) -> Option<EpochRangeId> {
         let now = self.next_upload()?;
         let place = |it: &Upload| (it.epoch, it.from, it.truncations, it.is_compacted);
         let fits =
@@ -326,25 +375,29 @@ impl<W: Waiter> Partition<W> {
             return None;
         }
         let tier = self.begin_tier()?;
-        if tier.span.is_some_and(|span| span.end != now.from) {
-            tier.abandon_span();
+        if tier.epoch_range.is_some_and(|epoch_range| epoch_range.end != now.from) {
+            tier.abandon_epoch_range();
         }
         tier.next_end = Some(end);
         let id = match now.is_compacted {
-            true => SpanId::in_generation(now.epoch, tier.uploaded_generation().number, random),
-            false => SpanId { epoch: now.epoch, number: random },
+            true => {
+                EpochRangeId::in_generation(now.epoch, tier.uploaded_generation().number, random)
+            }
+            false => EpochRangeId { epoch: now.epoch, number: random },
         };
-        Some(tier.span.get_or_insert(Span { id, first: now.from, end: now.from }).id)
+        Some(tier.epoch_range.get_or_insert(EpochRange { id, first: now.from, end: now.from }).id)
     }
 
-    /// Notes that the store has a run that was [begun](Self::begin_upload).
-    pub fn finish_upload(&mut self, run: Run) {
-        let Some(tier) = self.tier_in(run.span.epoch) else { return };
-        let is_next = |span: &&mut Span| span.id == run.span && span.end == run.first;
-        if let Some(span) = tier.span.as_mut().filter(is_next) {
-            (span.end, tier.next_end) = (run.end, None);
-            tier.uploaded.push(run);
-            // No run of a full copy counts before its last one.
+    /// Notes that the store has a remote segment that was [begun](Self::begin_upload).
+    pub fn finish_upload(&mut self, remote_segment: RemoteSegment) {
+        let Some(tier) = self.tier_in(remote_segment.epoch_range.epoch) else { return };
+        let is_next = |epoch_range: &&mut EpochRange| {
+            epoch_range.id == remote_segment.epoch_range && epoch_range.end == remote_segment.first
+        };
+        if let Some(epoch_range) = tier.epoch_range.as_mut().filter(is_next) {
+            (epoch_range.end, tier.next_end) = (remote_segment.end, None);
+            tier.uploaded.push(remote_segment);
+            // No remote segment of a full copy counts before its last one.
             tier.awaited = tier.awaited.max(tier.copy_end.unwrap_or_default());
         }
     }
@@ -356,21 +409,22 @@ impl<W: Waiter> Partition<W> {
             return tier.compacted_update(log_start);
         }
         let start = tier.wanted_start.max(log_start);
-        let last = tier.uploaded.last().filter(|run| run.end > start);
-        let span = tier.span.zip(last.map(|run| run.last_epoch));
-        (span.is_some() || start > log_start).then_some(RemoteUpdate {
+        let last = tier.uploaded.last().filter(|remote_segment| remote_segment.end > start);
+        let epoch_range =
+            tier.epoch_range.zip(last.map(|remote_segment| remote_segment.last_epoch));
+        (epoch_range.is_some() || start > log_start).then_some(RemoteUpdate {
             start,
-            span,
+            epoch_range,
             generation: None,
         })
     }
 
-    /// Returns the runs before the local start, and then the segments, oldest first. It blocks like
+    /// Returns the remote segments before the local start, and then the segments, oldest first. It blocks like
     /// [`Log::segment_ages`](storage::log::Log::segment_ages).
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> {
         let local_start = self.log.start_offset();
         let has_history = self.offsets().start < local_start;
-        // The runs have the records that the oldest segments keep from before the local start.
+        // The remote segments have the records that the oldest segments keep from before the local start.
         let local = self.log.segment_ages().filter(move |it| !has_history || it.end > local_start);
         // The size of the rest is an estimate, which must not make retention delete more.
         let local = local.map(move |it| match has_history && it.live_bytes < it.bytes {

@@ -60,7 +60,7 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
     if !ProducerIds::is_low(old.producer_ids().next) {
         image.fold(&ProducerIdsRecord { next: old.producer_ids().unused_id() }.into());
     }
-    for log in backup.logs.iter().filter(|log| !log.remote.spans.is_empty()) {
+    for log in backup.logs.iter().filter(|log| !log.remote.epoch_ranges.is_empty()) {
         let (topic_id, partition) = log.partition;
         for update in log.remote.to_updates() {
             image.fold(&RemoteLogRecord { topic_id, partition, update: Some(update) }.into());

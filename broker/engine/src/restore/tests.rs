@@ -6,7 +6,7 @@ use protocol::ids::{ProducerId, TimestampMs};
 use protocol::link::{LinkSpec, LinkState};
 use protocol::messages::share::NamedPartitions;
 use protocol::messages::share_state::{EpochStart, StateBatch};
-use storage::remote::{RemoteLog, RemoteUpdate, Span, SpanId};
+use storage::remote::{EpochRange, EpochRangeId, RemoteLog, RemoteUpdate};
 
 use super::*;
 use crate::controller::{self, AnyConfig, Controller, Options, RegisterBroker};
@@ -93,12 +93,21 @@ fn backup() -> Backup {
         LinkedTopicRecord { topic_id: LOGS, topic: linked }.into(),
     ]);
     let epoch = LeaderEpoch(5);
-    let span = Span { id: SpanId { epoch, number: 1 }, first: Offset(10), end: END };
+    let epoch_range =
+        EpochRange { id: EpochRangeId { epoch, number: 1 }, first: Offset(10), end: END };
     let mut remote = RemoteLog::default();
-    remote.apply(&RemoteUpdate { span: Some((span, epoch)), ..RemoteUpdate::start_at(Offset(20)) });
+    remote.apply(&RemoteUpdate {
+        epoch_range: Some((epoch_range, epoch)),
+        ..RemoteUpdate::start_at(Offset(20))
+    });
     let logs = vec![
-        LogBackup::of_runs(((DELETED, FIRST), epoch), None, END, Coverage::Behind),
-        LogBackup::of_runs(((LOGS, FIRST), epoch), Some(&remote), END, Coverage::Complete),
+        LogBackup::of_remote_segments(((DELETED, FIRST), epoch), None, END, Coverage::Behind),
+        LogBackup::of_remote_segments(
+            ((LOGS, FIRST), epoch),
+            Some(&remote),
+            END,
+            Coverage::Complete,
+        ),
     ];
     Backup { records, logs, ..Backup::default() }
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use engine::controller::{ApiError, ClaimBackups, ReportDamage};
 use engine::metadata::backup::{BackupKind, BackupName};
-use engine::metadata::{DamagedItem, Image, SpanRange, SpanRanges};
+use engine::metadata::{DamagedItem, Image, RemoteOffsetRange, RemoteOffsetRanges};
 use engine::restore::is_ancestor;
 use futures::future::try_join_all;
 use platform::{Pages, Retries};
 use protocol::ErrorCode;
 use protocol::extension::{ForeignRecords, ListedBackup};
-use storage::remote::{RUNS_PREFIX, RunName};
+use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::timeout;
 
 use super::listing::{Listing, Read};
@@ -20,7 +20,7 @@ use super::{REQUESTS_MAX, compute, require_bucket, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
-/// The time for which the runs of foreign backups are counted. A client waits for it.
+/// The time for which the remote segments of foreign backups are counted. A client waits for it.
 const COUNT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Describes the backups in this broker's store, oldest first.
@@ -105,7 +105,7 @@ pub(crate) async fn claim(
     if !listing.has_own(image.remote())
         && !foreign.iter().any(|name| is_ancestor(name, image.remote()))
     {
-        doubt_all_runs(broker).await?;
+        suspect_all_remote_segments(broker).await?;
     }
     let backups = foreign.iter().map(|name| (name.chain, name.round)).collect();
     broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
@@ -119,14 +119,14 @@ pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
         return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
     }
     let round = Round::begin(broker, broker.platform.random.uuid()).await?;
-    doubt_all_runs(broker).await?;
+    suspect_all_remote_segments(broker).await?;
     round.announce(broker, bucket).await
 }
 
-/// Reports all runs as missing, before a store without this cluster's backups becomes its own. Leaders then upload what they still
+/// Reports all remote segments as missing, before a store without this cluster's backups becomes its own. Leaders then upload what they still
 /// have, and no backup counts as good without the rest.
-async fn doubt_all_runs(broker: &Broker) -> Result<(), ApiError> {
-    let found = broker.image().remote().span_ranges().map(DamagedItem::Runs).collect();
+async fn suspect_all_remote_segments(broker: &Broker) -> Result<(), ApiError> {
+    let found = broker.image().remote().offset_ranges().map(DamagedItem::RemoteSegments).collect();
     broker.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await
 }
 
@@ -136,8 +136,8 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
     let _turn = broker.backups.turn.lock().await;
     let listing = Listing::fetch(bucket).await?;
     let image = broker.image();
-    let own = SpanRanges::from_iter(image.remote().span_ranges());
-    let mut runs = SpanRanges::default();
+    let own = RemoteOffsetRanges::from_iter(image.remote().offset_ranges());
+    let mut remote_segments = RemoteOffsetRanges::default();
     let mut tails = BTreeSet::new();
     let mut topics = BTreeSet::new();
     for name in listing.foreign(image.remote()) {
@@ -151,10 +151,10 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
         let old = compute(broker, move || Image::default().apply(&records)).await?;
         for log in &backup.logs {
             let mut is_affected = has_other_tails && log.series.is_some();
-            for range in
-                SpanRange::of_log(log.partition, &log.remote).filter(|range| !own.contains(*range))
+            for range in RemoteOffsetRange::of_log(log.partition, &log.remote)
+                .filter(|range| !own.contains(*range))
             {
-                runs.insert(range);
+                remote_segments.insert(range);
                 is_affected = true;
             }
             let trashed = old.trash().get(log.partition.0).map(|trashed| &trashed.topic);
@@ -163,7 +163,8 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
         }
     }
     let mut bytes: u64 = tails.iter().map(|tail| tail.bytes).sum();
-    let counted = timeout(COUNT_LIMIT, count_bytes(bucket, &runs.without(&own), &mut bytes)).await;
+    let counted =
+        timeout(COUNT_LIMIT, count_bytes(bucket, &remote_segments.without(&own), &mut bytes)).await;
     let is_lower_bound = counted.ok().transpose()?.is_none();
     Ok(ForeignRecords {
         topics: topics.into_iter().collect(),
@@ -172,20 +173,20 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
     })
 }
 
-/// Adds the lengths of the runs with these offsets to `bytes`, page by page.
+/// Adds the lengths of the remote segments with these offsets to `bytes`, page by page.
 async fn count_bytes(
     bucket: &Bucket,
-    ranges: &SpanRanges,
+    ranges: &RemoteOffsetRanges,
     bytes: &mut u64,
 ) -> Result<(), ApiError> {
     if ranges.is_empty() {
         return Ok(());
     }
-    let mut pages = Pages::new(bucket, RUNS_PREFIX, Retries::FEW);
+    let mut pages = Pages::new(bucket, REMOTE_SEGMENTS_PREFIX, Retries::FEW);
     while let Some(page) = pages.next_page().await.map_err(store_failed)? {
         for object in page {
-            if RunName::parse(&object.key)
-                .is_some_and(|name| ranges.overlaps(SpanRange::of_run(&name)))
+            if RemoteSegmentName::parse(&object.key)
+                .is_some_and(|name| ranges.overlaps(RemoteOffsetRange::of_remote_segment(&name)))
             {
                 *bytes += object.bytes;
             }

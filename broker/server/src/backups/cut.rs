@@ -146,7 +146,7 @@ async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
 }
 
 async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
-    // An older image may name runs that the last sweep has deleted.
+    // An older image may name remote segments that the last sweep has deleted.
     let image = fresh_image(broker, request).await;
     let earlier = broker.backups.cuts.image.lock().replace(image);
     Cut {
@@ -222,7 +222,12 @@ fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) ->
                 && is_uploaded(&topic.name, &broker.partitions.resolve_topic(image, &topic.name))
             {
                 let place = ((topic.id, index), partition.leader_epoch);
-                logs.push(LogBackup::of_runs(place, None, Offset::ZERO, Coverage::Complete));
+                logs.push(LogBackup::of_remote_segments(
+                    place,
+                    None,
+                    Offset::ZERO,
+                    Coverage::Complete,
+                ));
             }
         }
     }

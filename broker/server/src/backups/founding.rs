@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use engine::metadata::backup::{BACKUPS_PREFIX, BackupKind, BackupName};
 use platform::{Pages, Platform, Retries, Store, StoreError, StoreErrorKind};
-use storage::remote::{RUNS_PREFIX, RunName};
+use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::timeout;
 use tracing::warn;
 
@@ -17,8 +17,8 @@ const LIMIT: Duration = Duration::from_secs(10);
 pub(crate) enum EarlierData {
     /// It has backups. This is the cluster id of the newest one.
     Backups(String),
-    /// It has runs without any backup, which a new cluster would delete as garbage.
-    Runs,
+    /// It has remote segments without any backup, which a new cluster would delete as garbage.
+    RemoteSegments,
 }
 
 impl EarlierData {
@@ -42,13 +42,14 @@ impl EarlierData {
         if let Some(newest) = restorable.max_by_key(|name| name.time) {
             return Ok(Some(Self::Backups(newest.cluster_id)));
         }
-        let page = match Pages::new(store, RUNS_PREFIX, Retries::FEW).next_page().await {
+        let page = match Pages::new(store, REMOTE_SEGMENTS_PREFIX, Retries::FEW).next_page().await {
             // An empty folder refuses this, because it may not be mounted.
             Err(error) if error.kind == StoreErrorKind::Refused => None,
             page => page?,
         };
-        let has_runs = page.iter().flatten().any(|object| RunName::parse(&object.key).is_some());
-        Ok(has_runs.then_some(Self::Runs))
+        let has_remote_segments =
+            page.iter().flatten().any(|object| RemoteSegmentName::parse(&object.key).is_some());
+        Ok(has_remote_segments.then_some(Self::RemoteSegments))
     }
 
     /// Describes the refusal to create a cluster beside this data.
@@ -59,7 +60,7 @@ impl EarlierData {
                  get that cluster back, run `sapwood server restore` with the same configuration (for several nodes, add --dry-run to \
                  get the command). For a new cluster, use another remote.store.url"
             ),
-            Self::Runs => "this node has no data, but remote.store.url has records without a backup, so it does not create a new \
+            Self::RemoteSegments => "this node has no data, but remote.store.url has records without a backup, so it does not create a new \
                            cluster. If the bucket is being copied, wait until it has the objects in backups/, and then run `sapwood \
                            server restore`. For a new cluster, use another remote.store.url"
                 .to_owned(),

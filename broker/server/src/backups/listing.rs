@@ -106,12 +106,12 @@ impl Listing {
         self.0.contains_key(name) && self.0.keys().all(|other| other.round <= name.round)
     }
 
-    /// Returns whether a backup may be written. It declares the bucket to be the right one, so a cluster that has runs must already
+    /// Returns whether a backup may be written. It declares the bucket to be the right one, so a cluster that has remote segments must already
     /// have a backup there. That of a copy of its disks counts too: the copy may have expired the others, and must stop sweeping.
     pub(super) fn allows_backup(&self, image: &Image) -> bool {
         self.has_own(image.remote())
             || self.0.keys().any(|name| image.cluster_id() == Some(&name.cluster_id))
-            || image.remote().logs().all(|(_, log)| log.spans.is_empty())
+            || image.remote().logs().all(|(_, log)| log.epoch_ranges.is_empty())
     }
 
     /// Returns whether the bucket is this cluster's, and no other cluster uses it.
@@ -158,7 +158,7 @@ impl Listing {
 mod tests {
     use engine::metadata::{BackupRecord, ClusterRecord, Record, RemoteLogRecord};
     use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
-    use storage::remote::{RemoteUpdate, Span, SpanId};
+    use storage::remote::{EpochRange, EpochRangeId, RemoteUpdate};
     use uuid::Uuid;
 
     use super::*;
@@ -190,14 +190,14 @@ mod tests {
     #[test]
     fn a_backup_needs_the_right_bucket_and_a_sweep_needs_it_alone() {
         let fresh = with_chains(1);
-        let id = SpanId { epoch: LeaderEpoch(0), number: 1 };
-        let span = Some((Span { id, first: Offset(0), end: Offset(5) }, id.epoch));
+        let id = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
+        let epoch_range = Some((EpochRange { id, first: Offset(0), end: Offset(5) }, id.epoch));
         let log = RemoteLogRecord {
             topic_id: TopicId(Uuid::from_u128(7)),
             partition: PartitionIndex(0),
-            update: Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(0)) }),
+            update: Some(RemoteUpdate { epoch_range, ..RemoteUpdate::start_at(Offset(0)) }),
         };
-        let with_runs = fresh.apply(&[log.into()]);
+        let with_remote_segments = fresh.apply(&[log.into()]);
         let cases: [(Rounds<'_>, bool, bool); 6] = [
             (&[], false, false),
             (&[(1, 10)], true, true),
@@ -207,11 +207,12 @@ mod tests {
             (&[(1, 9), (2, 1)], true, false),
         ];
         for (rounds, backup, sweep) in cases {
-            let (listing, remote) = (listing(rounds), with_runs.remote());
-            assert_eq!(listing.allows_backup(&with_runs), backup, "{rounds:?}");
+            let (listing, remote) = (listing(rounds), with_remote_segments.remote());
+            assert_eq!(listing.allows_backup(&with_remote_segments), backup, "{rounds:?}");
             assert_eq!(listing.allows_sweep(remote), sweep, "{rounds:?}");
             assert!(listing.allows_backup(&fresh), "{rounds:?}");
-            let original = with_runs.apply(&[ClusterRecord { cluster_id: "a_b".into() }.into()]);
+            let original =
+                with_remote_segments.apply(&[ClusterRecord { cluster_id: "a_b".into() }.into()]);
             assert_eq!(listing.allows_backup(&original), !rounds.is_empty(), "{rounds:?}");
         }
     }

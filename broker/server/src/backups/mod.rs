@@ -1,4 +1,4 @@
-//! Backups in the object store, and the sweep, which deletes the runs that nothing needs (docs/decisions/tiered-storage.md).
+//! Backups in the object store, and the sweep, which deletes the remote segments that nothing needs (docs/decisions/tiered-storage.md).
 //!
 //! | module | subject |
 //! |---|---|

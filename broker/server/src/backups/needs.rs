@@ -1,10 +1,10 @@
-//! The objects that some backups need. Their memory grows with the spans and the tails, not with the runs.
+//! The objects that some backups need. Their memory grows with the epoch ranges and the tails, not with the remote segments.
 
 use std::collections::BTreeSet;
 
 use engine::controller::ApiError;
 use engine::metadata::backup::BackupName;
-use engine::metadata::{SpanRange, SpanRanges};
+use engine::metadata::{RemoteOffsetRange, RemoteOffsetRanges};
 use platform::Retries;
 use storage::remote::TailName;
 
@@ -17,7 +17,7 @@ use crate::logs::remote::damage::ObjectName;
 /// The union over the backups that were read.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Needs {
-    pub(super) runs: SpanRanges,
+    pub(super) remote_segments: RemoteOffsetRanges,
     pub(super) tails: BTreeSet<TailName>,
     /// The backups that cannot be read. They need nothing, since they cannot be restored.
     pub(super) damaged: Vec<BackupName>,
@@ -40,12 +40,12 @@ impl Needs {
         match listing.read(broker, bucket, name, retries).await? {
             Read::Intact(backup) => {
                 self.tails.extend(&backup.tails);
-                let mut runs = self.runs.clone();
+                let mut remote_segments = self.remote_segments.clone();
                 let merge = move || {
-                    runs.extend(backup.span_ranges());
-                    runs
+                    remote_segments.extend(backup.offset_ranges());
+                    remote_segments
                 };
-                self.runs = compute(broker, merge).await?;
+                self.remote_segments = compute(broker, merge).await?;
             }
             Read::Damaged => self.damaged.push(name.clone()),
             Read::Expired => {}
@@ -56,7 +56,9 @@ impl Needs {
 
     pub(super) fn has(&self, name: &ObjectName) -> bool {
         match name {
-            ObjectName::Run(run) => self.runs.overlaps(SpanRange::of_run(run)),
+            ObjectName::Run(remote_segment) => {
+                self.remote_segments.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment))
+            }
             ObjectName::Tail(tail) => self.tails.contains(tail),
         }
     }

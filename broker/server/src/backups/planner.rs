@@ -61,7 +61,7 @@ pub(super) struct Planner {
 /// The last backup of this planner.
 struct Written {
     name: BackupName,
-    /// The image from before its cut. That of its round may have runs which the backup does not count yet, such as the copy that has
+    /// The image from before its cut. That of its round may have remote segments which the backup does not count yet, such as the copy that has
     /// replaced a damaged one.
     image: Arc<Image>,
     /// The result of the probe that has preceded it.

@@ -78,7 +78,7 @@ impl Round {
         let time = broker.date();
         let number = broker.controller.submit(BeginBackup { chain, time }).await??;
         let image = broker.image();
-        // The sweep would delete runs that an older image lacks.
+        // The sweep would delete remote segments that an older image lacks.
         if !image.remote().has_begun(chain, number) {
             let message = "the metadata of this broker is outdated; try again";
             return Err(ApiError::new(ErrorCode::RequestTimedOut, message));

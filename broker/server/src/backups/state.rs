@@ -8,8 +8,8 @@ use protocol::extension::StoreState;
 use super::bucket_of;
 use crate::Broker;
 
-/// The number of full runs that may wait in a partition whose uploads keep up.
-const WAITING_RUNS_MAX: i64 = 2;
+/// The number of full remote segments that may wait in a partition whose uploads keep up.
+const WAITING_REMOTE_SEGMENTS_MAX: i64 = 2;
 
 impl Broker {
     /// Describes this broker's store, if it has one or needs one. Blocks, but sends no request to the store.
@@ -22,7 +22,7 @@ impl Broker {
         };
         let config = self.config();
         let led = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
-        let lag_max = WAITING_RUNS_MAX * config.remote.object_bytes as i64;
+        let lag_max = WAITING_REMOTE_SEGMENTS_MAX * config.remote.object_bytes as i64;
         Some(StoreState {
             is_absent: false,
             is_read_only: bucket.is_read_only(),

@@ -1,9 +1,9 @@
-//! The sweep: checks that the store has all objects that are needed, and deletes the others. No other code deletes runs and tails.
+//! The sweep: checks that the store has all objects that are needed, and deletes the others. No other code deletes remote segments and tails.
 //!
 //! It runs beside the backups. Its steps must keep their order:
 //!
 //! 1. Read the backups. With the metadata, they tell which objects are needed.
-//! 2. List the runs and the tails, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
+//! 2. List the remote segments and the tails, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
 //!    The others are candidates for deletion.
 //! 3. Report the damage, which is whatever is needed and has no intact object.
 //! 4. While the planner takes no backup, list the backups again, and read the new ones. A cluster that was restored meanwhile shows up
@@ -21,13 +21,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{ApiError, ReportDamage};
-use engine::metadata::{Damage, DamagedItem, Image, SpanRange, SpanRanges};
+use engine::metadata::{Damage, DamagedItem, Image, RemoteOffsetRange, RemoteOffsetRanges};
 use futures::FutureExt;
 use futures::future::join_all;
 use platform::{Object, Pages, Retries, Store};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use storage::remote::{RUNS_PREFIX, TAILS_PREFIX, TailName};
+use storage::remote::{REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX, TailName};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -68,7 +68,7 @@ pub(super) type Order = (Sweep, oneshot::Receiver<()>);
 struct Survey {
     needs: Needs,
     /// The needed offsets and tails for which no intact object has turned up.
-    missing_runs: SpanRanges,
+    missing_remote_segments: RemoteOffsetRanges,
     missing_tails: BTreeSet<TailName>,
     candidates: Vec<ObjectName>,
 }
@@ -127,17 +127,18 @@ impl Sweep {
     async fn survey(&self, broker: &Broker, remote: &Remote) -> Result<Survey, ApiError> {
         let image = Arc::clone(&self.image);
         let mut needs = Needs::default();
-        needs.runs = compute(broker, move || image.remote().span_ranges().collect()).await?;
+        needs.remote_segments =
+            compute(broker, move || image.remote().offset_ranges().collect()).await?;
         for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
             needs.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
         }
         let mut survey = Survey {
-            missing_runs: needs.runs.clone(),
+            missing_remote_segments: needs.remote_segments.clone(),
             missing_tails: needs.tails.clone(),
             needs,
             candidates: Vec::new(),
         };
-        for prefix in [RUNS_PREFIX, TAILS_PREFIX] {
+        for prefix in [REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX] {
             let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await.map_err(store_failed)? {
                 for (name, length) in compute(broker, move || parse(&page)).await? {
@@ -164,8 +165,8 @@ impl Sweep {
         let damage = self.image.remote().damage();
         let (was_damaged, identity) = match &name {
             ObjectName::Run(it) => (
-                damage.runs().overlaps(SpanRange::of_run(it)),
-                (it.run.span.number, it.run.first.get()),
+                damage.remote_segments().overlaps(RemoteOffsetRange::of_remote_segment(it)),
+                (it.remote_segment.epoch_range.number, it.remote_segment.first.get()),
             ),
             ObjectName::Tail(it) => (damage.has_object(&it.key()), (it.number, 0)),
         };
@@ -216,14 +217,14 @@ impl Sweep {
     }
 }
 
-/// Returns the runs and the tails in a page, with their lengths. Objects with other names are never garbage.
+/// Returns the remote segments and the tails in a page, with their lengths. Objects with other names are never garbage.
 fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
     page.iter().filter_map(|object| Some((ObjectName::parse(&object.key)?, object.bytes))).collect()
 }
 
 impl Survey {
     fn add_candidate(&mut self, name: ObjectName, image: &Image) {
-        let is_awaited = matches!(&name, ObjectName::Run(run) if image.needs_run(run));
+        let is_awaited = matches!(&name, ObjectName::Run(remote_segment) if image.needs_remote_segment(remote_segment));
         if !is_awaited && self.candidates.len() < CANDIDATES_MAX {
             self.candidates.push(name);
         }
@@ -231,7 +232,9 @@ impl Survey {
 
     fn note_intact(&mut self, name: &ObjectName) {
         match name {
-            ObjectName::Run(run) => self.missing_runs.remove(SpanRange::of_run(run)),
+            ObjectName::Run(remote_segment) => self
+                .missing_remote_segments
+                .remove(RemoteOffsetRange::of_remote_segment(remote_segment)),
             ObjectName::Tail(tail) => _ = self.missing_tails.remove(tail),
         }
     }
@@ -239,10 +242,19 @@ impl Survey {
     /// Returns the differences from the damage that was known when the sweep began. Later reports of leaders stand.
     fn findings(&self, known: &Damage) -> ReportDamage {
         let mut report = ReportDamage::default();
-        report.found.extend(self.missing_runs.without(known.runs()).iter().map(DamagedItem::Runs));
-        report
-            .cleared
-            .extend(known.runs().without(&self.missing_runs).iter().map(DamagedItem::Runs));
+        report.found.extend(
+            self.missing_remote_segments
+                .without(known.remote_segments())
+                .iter()
+                .map(DamagedItem::RemoteSegments),
+        );
+        report.cleared.extend(
+            known
+                .remote_segments()
+                .without(&self.missing_remote_segments)
+                .iter()
+                .map(DamagedItem::RemoteSegments),
+        );
         let mut objects = BTreeSet::from_iter(self.missing_tails.iter().map(TailName::key));
         objects.extend(self.needs.damaged.iter().map(|name| name.key()));
         for key in known.objects() {
@@ -257,7 +269,7 @@ impl Survey {
     /// Returns the candidates that nothing needs after this round.
     fn garbage(self, round: &Round) -> Vec<ObjectName> {
         let is_in_use = |name: &ObjectName| match name {
-            ObjectName::Run(run) => round.image.needs_run(run),
+            ObjectName::Run(remote_segment) => round.image.needs_remote_segment(remote_segment),
             // A chain that the metadata does not know is another cluster's.
             ObjectName::Tail(tail) => {
                 tail.chain == round.chain || round.image.remote().round(tail.chain).is_none()

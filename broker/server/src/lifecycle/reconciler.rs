@@ -48,7 +48,7 @@ pub(super) struct Reconciler {
 
 /// The reason for a pass.
 enum Cause {
-    /// The metadata has changed, or doubts or these tasks have ended.
+    /// The metadata has changed, or verifications or these tasks have ended.
     Progress(Vec<Finished>),
     /// Everything must be checked.
     Review,
@@ -280,7 +280,7 @@ impl Reconciler {
         let now = self.broker.platform.clock.instant();
         if held.leader().is_err() {
             if hosted.doubt().is_some() {
-                // The controller had no report of the doubt.
+                // The controller had no report that it was unverified.
                 held.go_offline(ErrorCode::LeaderNotAvailable);
                 self.broker.partitions.events.conditions_changed.notify_one();
                 return Ok(());

@@ -111,7 +111,7 @@ impl Reconciler {
     }
 }
 
-/// Returns the doubt about a log that may have been damaged while no process had it open.
+/// Returns the reason to verify a log that may have been damaged while no process had it open.
 pub(super) fn doubt_about(log: &Log) -> Doubt {
     match log.suspect_from() {
         Some(_) => Doubt::Damage,

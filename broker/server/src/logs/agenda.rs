@@ -71,7 +71,7 @@ pub(super) enum Chore {
     Cooling,
     /// Syncs the records for which no request has asked for a sync.
     Sync,
-    /// Looks for runs to upload, to list and to propose, if the broker has a store.
+    /// Looks for remote segments to upload, to list and to propose, if the broker has a store.
     Upload,
     /// Tells the backups whether a log has changed, if the broker has a store.
     Backup,

@@ -128,7 +128,7 @@ pub(crate) struct Events {
     pub(crate) conditions_changed: Notify,
     pub(crate) doubt_began: Notify,
     pub(crate) doubt_ended: Notify,
-    /// The replicas whose doubt has ended since the last pass of the reconciler.
+    /// The replicas whose verification has ended since the last pass of the reconciler.
     pub(crate) trusted: Mutex<Vec<TopicPartition>>,
     /// A partition has joined the `undeleted` ones.
     undeleted_waits: Notify,
@@ -178,7 +178,11 @@ impl Partitions {
         tasks.restarted("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
         damage::scrubber::start(self, tasks);
-        tasks.restarted("the proposals of runs and log starts", self, remote::proposals::run);
+        tasks.restarted(
+            "the proposals of remote segments and log starts",
+            self,
+            remote::proposals::run,
+        );
         remote::start(self, tasks);
     }
 

@@ -10,7 +10,7 @@ use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::{ErrorCode, Isolation};
 use storage::log::{AbortedSearch, ReadPlan};
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use storage::segment::txn_index::AbortedTransaction;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -40,12 +40,12 @@ impl Chunk {
     }
 }
 
-/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
-pub(crate) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
-    match pieces.len() {
+/// Joins the chunks of a read. There is usually one; a read that spans two segments is copied into one buffer.
+pub(crate) fn joined(mut chunks: Vec<Bytes>) -> Bytes {
+    match chunks.len() {
         0 => Bytes::new(),
-        1 => pieces.remove(0),
-        _ => pieces.concat().into(),
+        1 => chunks.remove(0),
+        _ => chunks.concat().into(),
     }
 }
 
@@ -57,7 +57,7 @@ pub(crate) async fn load_cold(
     plan: Box<ReadPlan>,
 ) -> io::Result<Bytes> {
     match run_cold(partitions, tenant, hosted.log_dir(), move || plan.load()).await? {
-        Ok(pieces) => Ok(joined(pieces)),
+        Ok(chunks) => Ok(joined(chunks)),
         Err(error) => {
             partitions.read_checks.suspect(hosted, Some(from));
             // The segment was probably deleted or moved before it was read. The next read finds its successor.
@@ -114,19 +114,21 @@ pub(crate) fn aborted(
     search.try_resident(end).map_or_else(|| workers.block_in_place_if(true, || search.run(end)), Ok)
 }
 
-/// Returns the cache, and the run that a plan reads. The caller must not hold the partition's lock.
+/// Returns the cache, and the remote segment that a plan reads. The caller must not hold the partition's lock.
 pub(super) fn cache_for<'a>(
     partitions: &'a Partitions,
     hosted: &Arc<HostedPartition>,
     plan: &RemotePlan,
-) -> Result<(&'a Cache, RunName), NotRead> {
+) -> Result<(&'a Cache, RemoteSegmentName), NotRead> {
     let remote = partitions.remote.as_ref().ok_or(ErrorCode::KafkaStorageError)?;
     if let Some(name) = plan.names().next() {
         return Ok((&remote.cache, name));
     }
     remote.uploads.seek(hosted, Seek::Offset(plan.from));
     if plan.is_listed {
-        remote.cache.note_missing(&hosted.id, &format_args!("no run has offset {}", plan.from));
+        remote
+            .cache
+            .note_missing(&hosted.id, &format_args!("no remote segment has offset {}", plan.from));
     } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {
         // The listing is on its way. Otherwise the store is away, which empty responses would hide.
         return Err(NotRead::Pending(Arrival::default()));
@@ -203,7 +205,7 @@ pub(crate) async fn try_read(
         ErrorCode::KafkaStorageError
     };
     let bytes = match plan.try_resident() {
-        Some(pieces) => joined(pieces),
+        Some(chunks) => joined(chunks),
         None => {
             load_cold(partitions, tenant, (hosted, from), Box::new(plan)).await.map_err(failed)?
         }

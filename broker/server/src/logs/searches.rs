@@ -1,6 +1,6 @@
 //! Searches by timestamp in a whole log: in its history first, and then in its segments.
 //!
-//! The names of the runs tell which one has the record, so a search normally reads one index and one piece.
+//! The names of the remote segments tell which one has the record, so a search normally reads one index and one piece.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use super::remote::cache::NotRead;
 use crate::scheduling::Tenant;
 use crate::scheduling::work_queue::WorkQueue;
 
-/// The size of each read from a run.
+/// The size of each read from a remote segment.
 const STEP_BYTES: usize = 128 << 10;
 
 /// The time after which a search tries to do without the store.
@@ -84,7 +84,7 @@ impl Search<'_> {
                 })?;
             match place {
                 Place::Segments(search) => return self.in_segments(search).await,
-                Place::Run(plan) => match self.in_run(plan, time).await? {
+                Place::Run(plan) => match self.in_remote_segment(plan, time).await? {
                     ControlFlow::Break(found) => return Ok(Some(found)),
                     ControlFlow::Continue(next) => from = next,
                 },
@@ -94,7 +94,7 @@ impl Search<'_> {
 
     /// Finds the first record with the largest timestamp.
     pub(crate) async fn youngest(&self) -> Found {
-        // This waits for the listing, and fails if a run is missing.
+        // This waits for the listing, and fails if a remote segment is missing.
         if let Some(found) = self.first_in_whole_log(TimestampMs(i64::MAX)).await? {
             return Ok(Some(found));
         }
@@ -103,7 +103,7 @@ impl Search<'_> {
         let mut best = self.in_segments(local).await?;
         let mut low = best.map_or(0, |it| it.timestamp.get());
         let mut high = bound.map_or(-1, TimestampMs::get);
-        // The first guess is right unless that record was deleted, or its run has no timestamps. Then the range is halved.
+        // The first guess is right unless that record was deleted, or its remote segment has no timestamps. Then the range is halved.
         let mut guess = high;
         while low <= high {
             match self.first_in_whole_log(TimestampMs(guess)).await? {
@@ -122,15 +122,15 @@ impl Search<'_> {
         Ok(look(&partition))
     }
 
-    /// Searches the first run of a plan. Without a result, returns the offset at which to continue.
-    async fn in_run(
+    /// Searches the first remote segment of a plan. Without a result, returns the offset at which to continue.
+    async fn in_remote_segment(
         &self,
         mut plan: RemotePlan,
         time: TimestampMs,
     ) -> Result<ControlFlow<FoundTimestamp, Offset>, ErrorCode> {
         let Self { partitions, hosted, tenant, .. } = *self;
         let indexed = reads::cache_for(partitions, hosted, &plan).and_then(|(cache, name)| {
-            Ok((cache.first_reaching(tenant, &name, &plan, time)?, name.run.end))
+            Ok((cache.first_reaching(tenant, &name, &plan, time)?, name.remote_segment.end))
         });
         let Some((first, end)) = or_wait(indexed).await? else {
             return Ok(ControlFlow::Continue(plan.from));

@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The response of each peer for each partition.
 type Answers = BTreeMap<NodeId, BTreeMap<TopicPartition, IntactRange>>;
 
-/// The task that resolves doubts.
+/// The task that verifies replicas.
 pub(crate) struct Comparer {
     broker: Arc<Broker>,
     open: BTreeMap<Key, OpenDoubt>,
@@ -44,7 +44,7 @@ impl Comparer {
         Self { broker: Arc::clone(broker), open: BTreeMap::new() }
     }
 
-    /// Ends the doubts that need no peer, such as all those of a single broker.
+    /// Ends the verifications that need no peer, such as all those of a single broker.
     pub(crate) async fn resolve_alone(mut self) {
         self.resolve(&self.in_doubt(), &Answers::new()).await;
     }
@@ -128,7 +128,7 @@ impl Comparer {
         }
     }
 
-    /// Returns the verdict and whether the log is suspect, or `None` if its disk does not work.
+    /// Returns the next step and whether the log is suspect, or `None` if its disk does not work.
     fn judge(
         &mut self,
         hosted: &HostedPartition,
@@ -171,7 +171,7 @@ impl Comparer {
     }
 
     /// Makes the leader epoch of the registry's topic jump, because its lost records may have had schema ids. Returns false if the
-    /// controller has not responded, so that the doubt must last for another round.
+    /// controller has not responded, so that the verification must last for another round.
     async fn skip_schema_ids(&mut self, hosted: &HostedPartition, image: &Image) -> bool {
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let known = known.filter(|_| image.is_registry_topic(&hosted.id.topic));

@@ -70,7 +70,7 @@ impl Layout {
         store: &dyn Store,
         source: &Source,
         downloads: bool,
-        piece_bytes: u64,
+        chunk_bytes: u64,
     ) -> Result<(), RestoreError> {
         let logs: BTreeMap<Key, &LogBackup> =
             self.tasks.iter().filter_map(|it| Some((it.key, source.backup.log(it.key)?))).collect();
@@ -80,7 +80,7 @@ impl Layout {
                 let slices = slices.remove(&task.key).unwrap_or_default();
                 task.is_compacted |= log.remote.is_compacted;
                 task.plan =
-                    Plan::new(source, log, slices, task.is_compacted, downloads, piece_bytes);
+                    Plan::new(source, log, slices, task.is_compacted, downloads, chunk_bytes);
             }
         }
         self.tasks.sort_by_cached_key(|task| {
@@ -100,7 +100,7 @@ impl Layout {
         };
         for Task { plan, replica, .. } in &mut self.tasks {
             if let Some(replica) = replica {
-                place(replica, plan.pieces.iter().map(|piece| piece.location.bytes()).sum());
+                place(replica, plan.chunks.iter().map(|chunk| chunk.location.bytes()).sum());
             }
         }
         self.coordinators.iter_mut().for_each(|replica| place(replica, 0));

@@ -3,7 +3,7 @@
 //! The steps must keep their order:
 //!
 //! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run, and a backup that the store lacks.
-//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no runs or tails from then on.
+//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote segments or tails from then on.
 //! 3. Read the backup, and check that its objects exist.
 //! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
 //!
@@ -50,7 +50,7 @@ use crate::backups::retention_defaults;
 use crate::logs::hosted::Key;
 
 /// The size of a GET. The memory of a restore is about 64 times as large.
-const PIECE_BYTES: u64 = 4 << 20;
+const CHUNK_BYTES: u64 = 4 << 20;
 
 /// The number of logs that are written at once, so that the file system merges their syncs.
 const WRITERS: usize = 32;
@@ -106,7 +106,7 @@ pub async fn run(
     request: &Request,
     progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Outcome, RestoreError> {
-    let restore = Restore { disk, platform, config, request, piece_bytes: PIECE_BYTES };
+    let restore = Restore { disk, platform, config, request, chunk_bytes: CHUNK_BYTES };
     Box::pin(restore.run(progress)).await
 }
 
@@ -131,7 +131,7 @@ pub async fn foresee(
 ) -> Result<Vec<String>, RestoreError> {
     let image = engine::restore::image(&source.name, &source.backup, to).image;
     let mut layout = Layout::new(config, &image, true);
-    layout.plan(store, source, false, PIECE_BYTES).await?;
+    layout.plan(store, source, false, CHUNK_BYTES).await?;
     Ok(layout.describe_gaps())
 }
 
@@ -140,7 +140,7 @@ struct Restore<'a> {
     platform: &'a Platform,
     config: &'a BrokerConfig,
     request: &'a Request,
-    piece_bytes: u64,
+    chunk_bytes: u64,
 }
 
 /// The logs so far.
@@ -243,7 +243,7 @@ impl Restore<'_> {
             }));
         }
         let mut layout = Layout::new(self.config, image, accepts_loss);
-        layout.plan(store, source, self.request.downloads, self.piece_bytes).await?;
+        layout.plan(store, source, self.request.downloads, self.chunk_bytes).await?;
         if !accepts_loss && let Some(first) = layout.describe_gaps().into_iter().next() {
             return Err(RestoreError::Incomplete(first));
         }
@@ -278,7 +278,7 @@ impl Restore<'_> {
         report(&tally);
         let (workers, accepts_loss) = (&self.platform.workers, self.request.accepts_loss);
         let transfer =
-            Transfer { store, workers, site, piece_bytes: self.piece_bytes, accepts_loss };
+            Transfer { store, workers, site, chunk_bytes: self.chunk_bytes, accepts_loss };
         let mut note = |finished: Vec<Copied>, bytes: u64| {
             for Copied { key, written, loss } in finished {
                 tally.logs.extend(written);
@@ -330,7 +330,7 @@ fn coordinator_job(
     }
 }
 
-/// Returns the records that give up the runs of the compacted logs with a loss. Their leaders then upload them again, so the new
+/// Returns the records that give up the remote segments of the compacted logs with a loss. Their leaders then upload them again, so the new
 /// cluster's backups are complete.
 fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
     let has_copy = |key: &Key| image.remote().log(*key).is_some_and(|log| log.is_compacted);
@@ -351,8 +351,8 @@ fn fingerprint(
     let mut hash = digest::Context::new(&digest::SHA256);
     hash.update(announcement.key().as_bytes());
     hash.update(&[u8::from(downloads)]);
-    for ((topic, index), (run, _)) in &source.overhangs {
-        hash.update(format!(" {topic} {index} from {}", run.first).as_bytes());
+    for ((topic, index), (remote_segment, _)) in &source.overhangs {
+        hash.update(format!(" {topic} {index} from {}", remote_segment.first).as_bytes());
     }
     for ((topic, index), loss) in losses {
         hash.update(format!(" {topic} {index} {}", loss.end).as_bytes());

@@ -1,4 +1,4 @@
-//! The plan of a log: the parts of runs and tails that have its batches. It depends only on the backup and its objects.
+//! The plan of a log: the parts of remote segments and tails that have its batches. It depends only on the backup and its objects.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,14 +9,16 @@ use engine::metadata::backup::LogBackup;
 use futures::future::try_join_all;
 use platform::Store;
 use protocol::ids::Offset;
-use storage::remote::{Run, RunName, Series, TailDirectory, TailName, TailSlice};
+use storage::remote::{
+    RemoteSegment, RemoteSegmentName, Series, TailDirectory, TailName, TailSlice,
+};
 
 use super::RestoreError;
 use super::requests::{self, Location, REQUESTS_MAX};
 use super::source::{Source, gaps};
 use crate::logs::hosted::Key;
 
-/// Whole batches in one object: a run, or a slice of a tail.
+/// Whole batches in one object: a remote segment, or a slice of a tail.
 #[derive(Clone, Debug)]
 pub(super) struct Extent {
     location: Location,
@@ -27,7 +29,7 @@ pub(super) struct Extent {
 
 /// A part of an extent. It may begin and end within a batch.
 #[derive(Debug)]
-pub(super) struct Piece {
+pub(super) struct Chunk {
     pub(super) location: Location,
     /// The offsets of the whole extent.
     pub(super) offsets: Range<Offset>,
@@ -43,72 +45,79 @@ pub(super) struct Plan {
     /// The offsets of the local log.
     pub(super) offsets: Range<Offset>,
     /// They ascend, but may overlap, and reach beyond `offsets`.
-    pub(super) pieces: Vec<Piece>,
+    pub(super) chunks: Vec<Chunk>,
     /// The offsets whose objects are missing.
     pub(super) gaps: Vec<Range<Offset>>,
-    /// True if the log is compacted or has its runs, and so continues after a gap. Any other log ends at its first gap.
+    /// True if the log is compacted or has its remote segments, and so continues after a gap. Any other log ends at its first gap.
     pub(super) skips_gaps: bool,
 }
 
 /// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
 pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
-    match needs_runs(log, downloads) {
+    match needs_remote_segments(log, downloads) {
         true if log.tail_start == log.end => log.remote.start..log.remote.end(),
         true => log.remote.start..log.end,
         false => log.tail_start..log.end,
     }
 }
 
-/// Returns whether the runs belong on the disk. Clients read all other history from the store.
-fn needs_runs(log: &LogBackup, downloads: bool) -> bool {
-    (downloads || log.remote.is_compacted) && !log.remote.spans.is_empty()
+/// Returns whether the remote segments belong on the disk. Clients read all other history from the store.
+fn needs_remote_segments(log: &LogBackup, downloads: bool) -> bool {
+    (downloads || log.remote.is_compacted) && !log.remote.epoch_ranges.is_empty()
 }
 
 impl Plan {
-    /// Plans a log with the slices of its series, in pieces of at most `piece_bytes`.
+    /// Plans a log with the slices of its series, in chunks of at most `chunk_bytes`.
     pub(super) fn new(
         source: &Source,
         log: &LogBackup,
         mut slices: Vec<Extent>,
         is_compacted: bool,
         downloads: bool,
-        piece_bytes: u64,
+        chunk_bytes: u64,
     ) -> Self {
-        if let Some(&(run, end)) = source.overhangs.get(&log.partition) {
-            slices.push(Extent { offsets: run.first..end, ..Extent::of_run(log.partition, run) });
+        if let Some(&(remote_segment, end)) = source.overhangs.get(&log.partition) {
+            slices.push(Extent {
+                offsets: remote_segment.first..end,
+                ..Extent::of_remote_segment(log.partition, remote_segment)
+            });
         }
         slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
-        let (runs, mut missing) = match needs_runs(log, downloads) {
-            true => (source.runs(log.partition), source.missing_runs(log)),
+        let (remote_segments, mut missing) = match needs_remote_segments(log, downloads) {
+            true => (source.remote_segments(log.partition), source.missing_remote_segments(log)),
             false => Default::default(),
         };
         missing.extend(gaps(log.tail_start..log.end, slices.iter().map(|it| it.offsets.clone())));
         let Range { start, mut end } = local_offsets(log, downloads);
-        let skips_gaps = is_compacted || needs_runs(log, downloads);
+        let skips_gaps = is_compacted || needs_remote_segments(log, downloads);
         if !skips_gaps && let Some(first) = missing.first() {
             let lost = first.start..end;
             end = lost.start;
             missing = Vec::from_iter([lost]);
         }
 
-        let (mut pieces, mut covered) = (Vec::new(), start);
-        for extent in runs.iter().map(|run| Extent::of_run(log.partition, *run)).chain(slices) {
+        let (mut chunks, mut covered) = (Vec::new(), start);
+        for extent in remote_segments
+            .iter()
+            .map(|remote_segment| Extent::of_remote_segment(log.partition, *remote_segment))
+            .chain(slices)
+        {
             if extent.offsets.start.max(covered) < extent.offsets.end.min(end) {
                 covered = extent.offsets.end;
-                pieces.extend(extent.pieces(piece_bytes));
+                chunks.extend(extent.chunks(chunk_bytes));
             }
         }
-        Self { offsets: start..end, pieces, gaps: missing, skips_gaps }
+        Self { offsets: start..end, chunks, gaps: missing, skips_gaps }
     }
 }
 
 impl Extent {
-    fn of_run(partition: Key, run: Run) -> Self {
-        let key = RunName { partition, run }.key().into();
+    fn of_remote_segment(partition: Key, remote_segment: RemoteSegment) -> Self {
+        let key = RemoteSegmentName { partition, remote_segment }.key().into();
         Self {
-            location: Location { key, range: 0..run.bytes },
-            offsets: run.first..run.end,
-            object_end: run.end,
+            location: Location { key, range: 0..remote_segment.bytes },
+            offsets: remote_segment.first..remote_segment.end,
+            object_end: remote_segment.end,
         }
     }
 
@@ -120,12 +129,12 @@ impl Extent {
         Some(Self { location, offsets: slice.first..slice.end, object_end: slice.end })
     }
 
-    fn pieces(&self, piece_bytes: u64) -> impl Iterator<Item = Piece> {
+    fn chunks(&self, chunk_bytes: u64) -> impl Iterator<Item = Chunk> {
         let Location { key, range } = &self.location;
-        range.clone().step_by(piece_bytes as usize).map(move |start| {
-            let end = range.end.min(start + piece_bytes);
+        range.clone().step_by(chunk_bytes as usize).map(move |start| {
+            let end = range.end.min(start + chunk_bytes);
             let location = Location { key: Arc::clone(key), range: start..end };
-            Piece {
+            Chunk {
                 location,
                 offsets: self.offsets.clone(),
                 object_end: self.object_end,

@@ -1,4 +1,4 @@
-//! Turns the pieces of a log into batches. It checks all that an append would, so a node without a replica finds the same damage.
+//! Turns the chunks of a log into batches. It checks all that an append would, so a node without a replica finds the same damage.
 
 use std::ops::Range;
 
@@ -6,9 +6,9 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::plan::Piece;
+use super::plan::Chunk;
 
-/// The position in a log's pieces.
+/// The position in a log's chunks.
 #[derive(Debug)]
 pub(super) struct Reader {
     wanted: Range<Offset>,
@@ -18,7 +18,7 @@ pub(super) struct Reader {
     epochs: Range<LeaderEpoch>,
     /// The end of the last batch in the current extent.
     seen: Option<Offset>,
-    /// The beginning of a batch that the next piece continues.
+    /// The beginning of a batch that the next chunk continues.
     rest: Bytes,
 }
 
@@ -34,10 +34,10 @@ impl Reader {
         self.end
     }
 
-    /// Adds the new batches of the next piece to `batches`. After an error, which describes damage, those before it are there.
+    /// Adds the new batches of the next chunk to `batches`. After an error, which describes damage, those before it are there.
     pub(super) fn read(
         &mut self,
-        piece: &Piece,
+        chunk: &Chunk,
         bytes: Bytes,
         batches: &mut Vec<RecordBatch>,
     ) -> Result<(), String> {
@@ -45,27 +45,27 @@ impl Reader {
             if self.rest.is_empty() { bytes } else { [&self.rest[..], &bytes[..]].concat().into() };
         while !self.rest.is_empty() && self.end < self.wanted.end {
             let batch = match RecordBatch::take(&mut self.rest) {
-                Err(BatchError::Truncated { .. }) if !piece.is_last => break,
+                Err(BatchError::Truncated { .. }) if !chunk.is_last => break,
                 taken => taken.map_err(|error| error.to_string())?,
             };
-            if self.admit(&batch, piece)? {
+            if self.admit(&batch, chunk)? {
                 batches.push(batch);
             }
         }
-        if piece.is_last || self.end >= self.wanted.end {
+        if chunk.is_last || self.end >= self.wanted.end {
             self.leave_extent();
         }
         Ok(())
     }
 
-    /// Forgets the current extent. The next piece must begin another one.
+    /// Forgets the current extent. The next chunk must begin another one.
     pub(super) fn leave_extent(&mut self) {
         (self.seen, self.rest) = (None, Bytes::new());
     }
 
     /// Checks a batch, and returns whether it is wanted and new. No checksum covers its offset and its epoch.
-    fn admit(&mut self, batch: &RecordBatch, piece: &Piece) -> Result<bool, String> {
-        let extent = piece.offsets.start..piece.object_end;
+    fn admit(&mut self, batch: &RecordBatch, chunk: &Chunk) -> Result<bool, String> {
+        let extent = chunk.offsets.start..chunk.object_end;
         let header = batch.header();
         let (base, epoch) = (header.base_offset, header.partition_leader_epoch);
         let misplaced = || format!("the batch at offset {base} in epoch {epoch} is out of order");
@@ -75,7 +75,7 @@ impl Reader {
         if self.seen.replace(end).is_some_and(|seen| base < seen) {
             return Err(misplaced());
         }
-        if end <= self.end || base >= self.wanted.end.min(piece.offsets.end) {
+        if end <= self.end || base >= self.wanted.end.min(chunk.offsets.end) {
             return Ok(false);
         }
         // A log may start within its first batch.

@@ -145,7 +145,7 @@ impl Writer {
 
     /// Returns the markers that end the open transactions, and fence their producers.
     ///
-    /// A transaction without a batch in this log needs none: a run has only decided ones, and its index lists the aborted ones.
+    /// A transaction without a batch in this log needs none: a remote segment has only decided ones, and its index lists the aborted ones.
     fn abort_markers(&self, time: TimestampMs) -> Vec<RecordBatch> {
         let mut markers = Vec::new();
         for (id, state) in self.log.producers().iter().filter(|(_, it)| it.open_since.is_some()) {

@@ -5,12 +5,14 @@ use std::ops::Range;
 
 use client::untrusted::command_line;
 use engine::metadata::backup::{BACKUPS_PREFIX, Backup, BackupKind, BackupName, LogBackup};
-use engine::metadata::{Image, SpanRange, SpanRanges};
+use engine::metadata::{Image, RemoteOffsetRange, RemoteOffsetRanges};
 use futures::FutureExt;
 use futures::stream::{FuturesUnordered, StreamExt};
 use platform::{Pages, Retries, Store, StoreError, Workers};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
-use storage::remote::{RUNS_PREFIX, Run, RunName, Span, TAILS_PREFIX, TailName};
+use storage::remote::{
+    EpochRange, REMOTE_SEGMENTS_PREFIX, RemoteSegment, RemoteSegmentName, TAILS_PREFIX, TailName,
+};
 
 use super::RestoreError;
 use super::requests::{self, Location};
@@ -41,16 +43,16 @@ pub struct Source {
     pub name: BackupName,
     /// Its content.
     pub backup: Backup,
-    /// One sentence for each missing or damaged tail, and for each range of missing or damaged runs.
+    /// One sentence for each missing or damaged tail, and for each range of missing or damaged remote segments.
     pub missing: Vec<String>,
-    /// The remedy for each partition whose consumers would wait at a missing run.
+    /// The remedy for each partition whose consumers would wait at a missing remote segment.
     pub remedies: Vec<String>,
     /// Its tails that the store has.
     pub(super) tails: BTreeSet<TailName>,
-    /// Its runs that the store has, in ascending order.
-    runs: BTreeMap<Key, Vec<Run>>,
-    /// The runs that reach beyond the backup's spans, each with the end of its span. A repair has written them later.
-    pub(super) overhangs: BTreeMap<Key, (Run, Offset)>,
+    /// Its remote segments that the store has, in ascending order.
+    remote_segments: BTreeMap<Key, Vec<RemoteSegment>>,
+    /// The remote segments that reach beyond the backup's epoch ranges, each with the end of its epoch range. A repair has written them later.
+    pub(super) overhangs: BTreeMap<Key, (RemoteSegment, Offset)>,
 }
 
 /// The state of a verification.
@@ -94,7 +96,7 @@ impl Source {
             missing: Vec::new(),
             remedies: Vec::new(),
             tails: BTreeSet::new(),
-            runs: BTreeMap::new(),
+            remote_segments: BTreeMap::new(),
             overhangs: BTreeMap::new(),
         };
         source.list_objects(store).await?;
@@ -103,8 +105,8 @@ impl Source {
                 verify(store, workers, source.objects().collect(), progress).await?
             }
             Depth::Listing => {
-                let known = image.remote().damage().runs();
-                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::Run(run) if known.overlaps(SpanRange::of_run(run)));
+                let known = image.remote().damage().remote_segments();
+                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::Run(remote_segment) if known.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment)));
                 verify(store, workers, source.objects().filter(is_suspect).collect(), &mut |_| {})
                     .await?
             }
@@ -117,15 +119,19 @@ impl Source {
         Ok(source)
     }
 
-    /// Returns the time of its oldest run that consumers can read. That run's first records are a little older.
-    pub fn oldest_run(&self) -> Option<TimestampMs> {
-        self.runs.values().filter_map(|runs| runs.first()).map(|run| run.youngest).min()
+    /// Returns the time of its oldest remote segment that consumers can read. That remote segment's first records are a little older.
+    pub fn oldest_remote_segment(&self) -> Option<TimestampMs> {
+        self.remote_segments
+            .values()
+            .filter_map(|remote_segments| remote_segments.first())
+            .map(|remote_segment| remote_segment.youngest)
+            .min()
     }
 
     /// Finds the objects that it needs. One with an impossible length counts as missing.
     async fn list_objects(&mut self, store: &dyn Store) -> Result<(), RestoreError> {
-        let needed = SpanRanges::from_iter(self.backup.span_ranges());
-        for prefix in [RUNS_PREFIX, TAILS_PREFIX] {
+        let needed = RemoteOffsetRanges::from_iter(self.backup.offset_ranges());
+        for prefix in [REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX] {
             let mut pages = Pages::new(store, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await? {
                 for object in page {
@@ -133,9 +139,12 @@ impl Source {
                         .filter(|name| name.allows_length(object.bytes))
                     {
                         Some(ObjectName::Run(name))
-                            if needed.overlaps(SpanRange::of_run(&name)) =>
+                            if needed.overlaps(RemoteOffsetRange::of_remote_segment(&name)) =>
                         {
-                            self.runs.entry(name.partition).or_default().push(name.run);
+                            self.remote_segments
+                                .entry(name.partition)
+                                .or_default()
+                                .push(name.remote_segment);
                         }
                         Some(ObjectName::Tail(name))
                             if self.backup.tails.binary_search(&name).is_ok() =>
@@ -147,73 +156,98 @@ impl Source {
                 }
             }
         }
-        for runs in self.runs.values_mut() {
-            runs.sort_by_key(|run| (run.first, run.end, run.bytes));
+        for remote_segments in self.remote_segments.values_mut() {
+            remote_segments.sort_by_key(|remote_segment| {
+                (remote_segment.first, remote_segment.end, remote_segment.bytes)
+            });
         }
         Ok(())
     }
 
     fn objects(&self) -> impl Iterator<Item = ObjectName> {
-        let runs = self
-            .runs
-            .iter()
-            .flat_map(|(&partition, runs)| runs.iter().map(move |&run| RunName { partition, run }));
-        runs.map(ObjectName::Run).chain(self.tails.iter().copied().map(ObjectName::Tail))
+        let remote_segments =
+            self.remote_segments.iter().flat_map(|(&partition, remote_segments)| {
+                remote_segments
+                    .iter()
+                    .map(move |&remote_segment| RemoteSegmentName { partition, remote_segment })
+            });
+        remote_segments.map(ObjectName::Run).chain(self.tails.iter().copied().map(ObjectName::Tail))
     }
 
     fn forget(&mut self, name: &ObjectName) {
         match name {
-            ObjectName::Run(name) => {
-                self.runs.entry(name.partition).or_default().retain(|run| *run != name.run)
-            }
+            ObjectName::Run(name) => self
+                .remote_segments
+                .entry(name.partition)
+                .or_default()
+                .retain(|remote_segment| *remote_segment != name.remote_segment),
             ObjectName::Tail(name) => _ = self.tails.remove(name),
         }
     }
 
-    /// Handles the repairs that have joined several lost runs into one, which now reaches beyond the end of this backup's span. The
-    /// new cluster cannot count such a run, because it writes other records there. So its span ends earlier, and the rest is
+    /// Handles the repairs that have joined several lost remote segments into one, which now reaches beyond the end of this backup's epoch range. The
+    /// new cluster cannot count such a remote segment, because it writes other records there. So its epoch range ends earlier, and the rest is
     /// downloaded like a tail.
     fn cut_at_overhangs(&mut self) {
         for at in 0..self.backup.logs.len() {
             let log = &self.backup.logs[at];
-            let Some(runs) = self.runs.get_mut(&log.partition) else { continue };
-            let beyond = Vec::from_iter(runs.extract_if(.., |run| !log.remote.contains(run)));
-            let Some(gap) = self.missing_runs(log).pop().filter(|gap| gap.end == log.tail_start)
+            let Some(remote_segments) = self.remote_segments.get_mut(&log.partition) else {
+                continue;
+            };
+            let beyond = Vec::from_iter(
+                remote_segments
+                    .extract_if(.., |remote_segment| !log.remote.contains(remote_segment)),
+            );
+            let Some(gap) =
+                self.missing_remote_segments(log).pop().filter(|gap| gap.end == log.tail_start)
             else {
                 continue;
             };
-            let Some(run) =
-                beyond.into_iter().find(|run| run.first <= gap.start && gap.end < run.end)
-            else {
+            let Some(remote_segment) = beyond.into_iter().find(|remote_segment| {
+                remote_segment.first <= gap.start && gap.end < remote_segment.end
+            }) else {
                 continue;
             };
-            let before = self.runs(log.partition).iter().rfind(|run| run.end == gap.start);
-            let last_epoch = before.map_or(LeaderEpoch::NONE, |run| run.last_epoch);
+            let before = self
+                .remote_segments(log.partition)
+                .iter()
+                .rfind(|remote_segment| remote_segment.end == gap.start);
+            let last_epoch =
+                before.map_or(LeaderEpoch::NONE, |remote_segment| remote_segment.last_epoch);
             let log = &mut self.backup.logs[at];
-            let shortened =
-                log.remote.spans.iter().map(|span| Span { end: span.end.min(gap.start), ..*span });
-            log.remote.spans =
-                shortened.filter(|span| span.end > span.first.max(log.remote.start)).collect();
+            let shortened = log.remote.epoch_ranges.iter().map(|epoch_range| EpochRange {
+                end: epoch_range.end.min(gap.start),
+                ..*epoch_range
+            });
+            log.remote.epoch_ranges = shortened
+                .filter(|epoch_range| epoch_range.end > epoch_range.first.max(log.remote.start))
+                .collect();
             log.remote.last_epoch = last_epoch;
             log.tail_start = gap.start;
-            self.overhangs.insert(log.partition, (run, gap.end));
+            self.overhangs.insert(log.partition, (remote_segment, gap.end));
         }
     }
 
-    /// Returns the runs of a partition.
-    pub(super) fn runs(&self, partition: Key) -> &[Run] {
-        self.runs.get(&partition).map(Vec::as_slice).unwrap_or_default()
+    /// Returns the remote segments of a partition.
+    pub(super) fn remote_segments(&self, partition: Key) -> &[RemoteSegment] {
+        self.remote_segments.get(&partition).map(Vec::as_slice).unwrap_or_default()
     }
 
-    /// Returns the offsets of a partition's spans that no run has.
-    pub(super) fn missing_runs(&self, log: &LogBackup) -> Vec<Range<Offset>> {
-        let runs = self.runs(log.partition);
-        let of_span = |span: &Span| {
-            let runs = &runs[runs.partition_point(|run| run.first < span.first)..];
-            let wanted = span.first.max(log.remote.start)..span.end;
-            gaps(wanted, runs.iter().map(|run| run.first..run.end))
+    /// Returns the offsets of a partition's epoch ranges that no remote segment has.
+    pub(super) fn missing_remote_segments(&self, log: &LogBackup) -> Vec<Range<Offset>> {
+        let remote_segments = self.remote_segments(log.partition);
+        let of_epoch_range = |epoch_range: &EpochRange| {
+            let remote_segments = &remote_segments[remote_segments
+                .partition_point(|remote_segment| remote_segment.first < epoch_range.first)..];
+            let wanted = epoch_range.first.max(log.remote.start)..epoch_range.end;
+            gaps(
+                wanted,
+                remote_segments
+                    .iter()
+                    .map(|remote_segment| remote_segment.first..remote_segment.end),
+            )
         };
-        log.remote.spans.iter().flat_map(of_span).collect()
+        log.remote.epoch_ranges.iter().flat_map(of_epoch_range).collect()
     }
 
     fn describe_missing(&mut self, image: &Image) {
@@ -221,13 +255,13 @@ impl Source {
             self.missing.push(format!("{} is missing or damaged", tail.key()));
         }
         for log in &self.backup.logs {
-            let ((id, index), gaps) = (log.partition, self.missing_runs(log));
+            let ((id, index), gaps) = (log.partition, self.missing_remote_segments(log));
             let Some(first) = gaps.first() else { continue };
             let trashed = image.trash().get(id).map(|it| &it.topic);
             let topic = image.topics().by_id(id).or(trashed);
             let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
             for Range { start, end } in &gaps {
-                let (last, prefix) = (end.plus(-1), RunName::prefix(log.partition));
+                let (last, prefix) = (end.plus(-1), RemoteSegmentName::prefix(log.partition));
                 self.missing.push(format!(
                     "the offsets {start} to {last} of {topic}-{index} are missing or damaged in {prefix}"
                 ));

@@ -27,7 +27,8 @@ use storage::dir::{
 use storage::disk::{Disk, MemDisk};
 use storage::log::{Log, LogConfig, Opening};
 use storage::remote::{
-    RemoteLog, Run, RunIndex, RunName, Series, Span, SpanId, TailDirectory, TailName, TailSlice,
+    EpochRange, EpochRangeId, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
+    Series, TailDirectory, TailName, TailSlice,
 };
 
 use super::*;
@@ -39,8 +40,8 @@ const EPOCH: LeaderEpoch = LeaderEpoch(0);
 const TIME: TimestampMs = TimestampMs(1_000);
 const DIRS: [&str; 3] = ["/a", "/b", "/metadata"];
 
-/// Less than a batch, so that batches span pieces, and logs span waves.
-const TINY_PIECES: u64 = 30;
+/// Less than a batch, so that batches span chunks, and logs span waves.
+const TINY_CHUNKS: u64 = 30;
 
 static CLOCK_ERROR: AtomicI64 = AtomicI64::new(0);
 
@@ -144,7 +145,7 @@ struct Setup {
     backup: Backup,
     request: Request,
     overrides: Vec<&'static str>,
-    piece_bytes: u64,
+    chunk_bytes: u64,
 }
 
 impl Setup {
@@ -158,7 +159,7 @@ impl Setup {
             backup
                 .records
                 .push(PartitionRecord::new(TOPIC, PartitionIndex(index), &old, &old).into());
-            let empty = LogBackup::of_runs(
+            let empty = LogBackup::of_remote_segments(
                 (key(index), EPOCH),
                 None,
                 Offset(tail.start),
@@ -181,7 +182,7 @@ impl Setup {
             backup,
             request: Request { backup: name, to, accepts_loss: false, downloads: false },
             overrides: vec!["node.id=1", "log.dirs=/a,/b", "metadata.log.dir=/metadata"],
-            piece_bytes: TINY_PIECES,
+            chunk_bytes: TINY_CHUNKS,
         }
     }
 
@@ -211,16 +212,17 @@ impl Setup {
         name.key()
     }
 
-    /// Gives a partition its only run.
-    fn add_run(&mut self, index: i32, batches: &[RecordBatch], is_compacted: bool) {
+    /// Gives a partition its only remote segment.
+    fn add_remote_segment(&mut self, index: i32, batches: &[RecordBatch], is_compacted: bool) {
         let (content, Range { start: first, end }) = joined(batches);
-        let (id, bytes) = (SpanId { epoch: EPOCH, number: 1 }, content.len() as u64);
-        let spans = [Span { id, first, end }].into();
+        let (id, bytes) = (EpochRangeId { epoch: EPOCH, number: 1 }, content.len() as u64);
+        let epoch_ranges = [EpochRange { id, first, end }].into();
         self.backup.logs[index as usize].remote =
-            RemoteLog { start: first, spans, is_compacted, ..RemoteLog::default() };
-        let run = Run { span: id, first, end, last_epoch: EPOCH, youngest: TIME, bytes };
-        let name = RunName { partition: key(index), run };
-        let index = RunIndex::build(&name, batches, Vec::new()).encode();
+            RemoteLog { start: first, epoch_ranges, is_compacted, ..RemoteLog::default() };
+        let remote_segment =
+            RemoteSegment { epoch_range: id, first, end, last_epoch: EPOCH, youngest: TIME, bytes };
+        let name = RemoteSegmentName { partition: key(index), remote_segment };
+        let index = RemoteSegmentIndex::build(&name, batches, Vec::new()).encode();
         self.store.objects.lock().insert(name.key(), [&content[..], &index[..]].concat().into());
     }
 
@@ -244,7 +246,7 @@ impl Setup {
             platform: &platform,
             config: loaded.config(),
             request: &self.request,
-            piece_bytes: self.piece_bytes,
+            chunk_bytes: self.chunk_bytes,
         };
         Box::pin(restore.run(&mut |_| ())).await
     }
@@ -257,9 +259,9 @@ impl Setup {
 /// Returns a backup with history in the store, a compacted log, an empty one, and open transactions.
 fn varied() -> Setup {
     let mut setup = Setup::new(&[10..14, 30..32, 77..77]);
-    setup.add_run(0, &[transactional(8, 1), transactional(9, 2)], false);
+    setup.add_remote_segment(0, &[transactional(8, 1), transactional(9, 2)], false);
     let compacted = [plain([0, 3, 4, 9, 10, 11, 15, 20]), vec![transactional(29, 4)]].concat();
-    setup.add_run(1, &compacted, true);
+    setup.add_remote_segment(1, &compacted, true);
     let first = vec![transactional(9, 2), abort(10, 1), transactional(11, 3)];
     setup.add_tail(&[(0, first), (1, vec![abort(30, 4)])]);
     let second = [vec![transactional(11, 3)], plain(12..16)].concat();
@@ -334,7 +336,7 @@ async fn a_node_gets_tails_and_compacted_runs_and_aborts_open_transactions() {
     let (mut setup, disk) = (varied(), MemDisk::new());
     let objects = Mutex::new(setup.store.objects.lock().clone());
     setup.store = Arc::new(Memory { objects, is_flaky: true, ..Memory::default() });
-    setup.piece_bytes = PIECE_BYTES;
+    setup.chunk_bytes = CHUNK_BYTES;
     let outcome = setup.restore(&disk).await.expect("it is restored");
     assert_eq!((outcome.partitions, outcome.aborted_transactions), (3, 2));
     assert_eq!(setup.store.requests.lock()[..5], ["list", "list", "put", "put", "list"]);
@@ -383,7 +385,7 @@ async fn a_restore_onto_a_full_disk_can_be_repeated() {
 #[tokio::test(start_paused = true)]
 async fn neighboring_slices_share_a_request() {
     let mut setup = Setup::new(&Vec::from_iter(std::iter::repeat_n(0..6, 50)));
-    setup.piece_bytes = PIECE_BYTES;
+    setup.chunk_bytes = CHUNK_BYTES;
     for offset in 0..6 {
         setup.add_tail(&Vec::from_iter((0..50).map(|index| (index, plain([offset])))));
     }
@@ -421,7 +423,7 @@ async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted()
 #[tokio::test(start_paused = true)]
 async fn a_compacted_log_skips_only_its_missing_and_damaged_objects() {
     let (mut setup, disk) = (Setup::new(&[4..10, 0..0]), MemDisk::new());
-    setup.add_run(0, &plain(0..4), true);
+    setup.add_remote_segment(0, &plain(0..4), true);
     setup.store.objects.lock().clear();
     setup.add_tail(&[(0, plain(4..6))]);
     let second = setup.add_tail(&[(0, plain(6..8))]);
@@ -437,7 +439,10 @@ async fn a_compacted_log_skips_only_its_missing_and_damaged_objects() {
     }
     assert_eq!(start(&disk)[0], ("t-0".into(), 0..10, Vec::new()));
     let image = adopted(&disk).expect("restored").image;
-    assert!(image.remote().log(key(0)).is_none(), "the next backup must not need the missing run");
+    assert!(
+        image.remote().log(key(0)).is_none(),
+        "the next backup must not need the missing remote segment"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -455,7 +460,11 @@ async fn a_node_is_restored_only_until_the_new_cluster_has_a_consistent_backup()
 #[tokio::test(start_paused = true)]
 async fn missing_history_is_reported_and_leaves_the_tail_intact() {
     let (mut setup, disk) = (varied(), MemDisk::new());
-    setup.store.objects.lock().retain(|name, _| !name.starts_with(&RunName::prefix(key(0))));
+    setup
+        .store
+        .objects
+        .lock()
+        .retain(|name, _| !name.starts_with(&RemoteSegmentName::prefix(key(0))));
     assert!(setup.refusal(&disk).await.contains("the offsets 8 to 9 of t-0 are missing"));
     setup.request.accepts_loss = true;
     setup.restore(&disk).await.expect("the loss is accepted");
@@ -542,9 +551,9 @@ async fn a_forged_backup_with_the_right_checksum_is_refused() {
 #[tokio::test(start_paused = true)]
 async fn a_repaired_run_that_reaches_beyond_the_backup_is_downloaded_only_up_to_its_span() {
     let mut setup = Setup::new(std::slice::from_ref(&(10..12)));
-    setup.add_run(0, &plain(4..20), false);
-    let span = Span { end: Offset(10), ..setup.backup.logs[0].remote.spans[0] };
-    setup.backup.logs[0].remote.spans = [span].into();
+    setup.add_remote_segment(0, &plain(4..20), false);
+    let epoch_range = EpochRange { end: Offset(10), ..setup.backup.logs[0].remote.epoch_ranges[0] };
+    setup.backup.logs[0].remote.epoch_ranges = [epoch_range].into();
     setup.add_tail(&[(0, vec![transactional(10, 1), transactional(11, 1)])]);
     let disk = MemDisk::new();
     let outcome = setup.restore(&disk).await.expect("the repair has the records");
@@ -555,5 +564,9 @@ async fn a_repaired_run_that_reaches_beyond_the_backup_is_downloaded_only_up_to_
     let adopted = Adopted::read(&disk.any(), Path::new("/metadata"))
         .expect("it is readable")
         .expect("the metadata");
-    assert_eq!(adopted.image.remote().log(key(0)), None, "the new cluster does not count that run");
+    assert_eq!(
+        adopted.image.remote().log(key(0)),
+        None,
+        "the new cluster does not count that remote segment"
+    );
 }

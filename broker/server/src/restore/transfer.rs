@@ -1,6 +1,6 @@
 //! Copies logs from the store in *waves* of a limited size. One wave is fetched while the one before it is written.
 //!
-//! A wave has the pieces of many small logs, so that their slices share GETs. A large log spans several waves.
+//! A wave has the chunks of many small logs, so that their slices share GETs. A large log spans several waves.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use futures::future::join;
 use platform::{Store, Workers};
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
-use super::plan::{Piece, Plan};
+use super::plan::{Chunk, Plan};
 use super::reader::Reader;
 use super::replica::{Replica, Site, Writer, Written};
 use super::requests::{REQUESTS_MAX, get_all};
 use super::{RestoreError, in_parallel};
 use crate::logs::hosted::Key;
 
-/// A wave has at most this number of logs for each piece that it has room for, even if they are empty.
-const LOGS_PER_PIECE: u64 = 256;
+/// A wave has at most this number of logs for each chunk that it has room for, even if they are empty.
+const LOGS_PER_CHUNK: u64 = 256;
 
 /// A log to read.
 #[derive(Debug)]
@@ -81,10 +81,10 @@ pub(super) struct Copied {
 /// The part of a task in one wave.
 struct Step {
     task: Arc<Task>,
-    pieces: Range<usize>,
+    chunks: Range<usize>,
 }
 
-/// The state of a task between two pieces.
+/// The state of a task between two chunks.
 struct Cursor {
     reader: Reader,
     writer: Option<Writer>,
@@ -105,7 +105,7 @@ pub(super) struct Transfer<'a> {
     pub(super) store: &'a dyn Store,
     pub(super) workers: &'a Workers,
     pub(super) site: &'a Arc<Site>,
-    pub(super) piece_bytes: u64,
+    pub(super) chunk_bytes: u64,
     pub(super) accepts_loss: bool,
 }
 
@@ -116,11 +116,11 @@ impl Transfer<'_> {
         tasks: Vec<Task>,
         report: &mut (dyn FnMut(Vec<Copied>, u64) + Send),
     ) -> Result<(), RestoreError> {
-        let mut waves = waves(tasks, self.piece_bytes).into_iter();
+        let mut waves = waves(tasks, self.chunk_bytes).into_iter();
         let mut wave = waves.next().unwrap_or_default();
         let (mut content, mut paused) = (self.fetch(&wave).await?, None);
         while !wave.is_empty() {
-            let bytes = content.iter().map(|piece| piece.len() as u64).sum();
+            let bytes = content.iter().map(|chunk| chunk.len() as u64).sum();
             let next = waves.next().unwrap_or_default();
             let (written, fetched) =
                 join(self.write(wave, content, paused.take()), self.fetch(&next)).await;
@@ -138,8 +138,8 @@ impl Transfer<'_> {
     }
 
     async fn fetch(&self, wave: &[Step]) -> Result<Vec<Bytes>, RestoreError> {
-        let wanted = Vec::from_iter(wave.iter().flat_map(Step::pieces).map(|it| &it.location));
-        get_all(self.store, &wanted, self.piece_bytes).await
+        let wanted = Vec::from_iter(wave.iter().flat_map(Step::chunks).map(|it| &it.location));
+        get_all(self.store, &wanted, self.chunk_bytes).await
     }
 
     /// `paused` is the state of the first task, if the last wave has begun it.
@@ -151,7 +151,7 @@ impl Transfer<'_> {
     ) -> Result<Vec<Advance>, RestoreError> {
         let (mut content, mut jobs) = (content.into_iter(), Vec::new());
         for step in wave {
-            let content = Vec::from_iter(content.by_ref().take(step.pieces.len()));
+            let content = Vec::from_iter(content.by_ref().take(step.chunks.len()));
             let (site, cursor) = (Arc::clone(self.site), paused.take());
             let accepts_loss = self.accepts_loss;
             jobs.push(move || step.perform(&site, cursor, content, accepts_loss));
@@ -161,21 +161,21 @@ impl Transfer<'_> {
 }
 
 /// Divides tasks into waves that fill all requests in flight.
-fn waves(tasks: Vec<Task>, piece_bytes: u64) -> Vec<Vec<Step>> {
-    let bytes_max = piece_bytes * REQUESTS_MAX as u64;
+fn waves(tasks: Vec<Task>, chunk_bytes: u64) -> Vec<Vec<Step>> {
+    let bytes_max = chunk_bytes * REQUESTS_MAX as u64;
     let (mut waves, mut wave, mut bytes) = (Vec::new(), Vec::new(), 0);
     for task in tasks.into_iter().map(Arc::new) {
         let mut first = 0;
-        for (at, piece) in task.plan.pieces.iter().enumerate() {
+        for (at, chunk) in task.plan.chunks.iter().enumerate() {
             if bytes >= bytes_max {
-                wave.push(Step { task: Arc::clone(&task), pieces: first..at });
+                wave.push(Step { task: Arc::clone(&task), chunks: first..at });
                 waves.push(std::mem::take(&mut wave));
                 (first, bytes) = (at, 0);
             }
-            bytes += piece.location.bytes();
+            bytes += chunk.location.bytes();
         }
-        wave.push(Step { pieces: first..task.plan.pieces.len(), task });
-        bytes += piece_bytes / LOGS_PER_PIECE;
+        wave.push(Step { chunks: first..task.plan.chunks.len(), task });
+        bytes += chunk_bytes / LOGS_PER_CHUNK;
         if bytes >= bytes_max {
             waves.push(std::mem::take(&mut wave));
             bytes = 0;
@@ -186,11 +186,11 @@ fn waves(tasks: Vec<Task>, piece_bytes: u64) -> Vec<Vec<Step>> {
 }
 
 impl Step {
-    fn pieces(&self) -> &[Piece] {
-        &self.task.plan.pieces[self.pieces.clone()]
+    fn chunks(&self) -> &[Chunk] {
+        &self.task.plan.chunks[self.chunks.clone()]
     }
 
-    /// Writes the batches in its pieces, except for those that damage takes. Blocks.
+    /// Writes the batches in its chunks, except for those that damage takes. Blocks.
     fn perform(
         &self,
         site: &Site,
@@ -203,18 +203,18 @@ impl Step {
             Some(cursor) => cursor,
             None => Box::new(Cursor::new(site, task)?),
         };
-        for (piece, bytes) in self.pieces().iter().zip(content) {
+        for (chunk, bytes) in self.chunks().iter().zip(content) {
             if !cursor.is_skipping {
-                cursor.copy(site, task, piece, bytes)?;
+                cursor.copy(site, task, chunk, bytes)?;
             }
-            if piece.is_last && task.plan.skips_gaps {
+            if chunk.is_last && task.plan.skips_gaps {
                 cursor.is_skipping = false;
             }
         }
         if let Some(gap) = cursor.damage.first().filter(|_| !accepts_loss) {
             return Err(RestoreError::Incomplete(gap.description.clone()));
         }
-        match self.pieces.end < task.plan.pieces.len() {
+        match self.chunks.end < task.plan.chunks.len() {
             true => Ok(Advance::Paused(cursor)),
             false => Ok(Advance::Finished(Box::new(cursor.finish(site, task)?))),
         }
@@ -234,14 +234,14 @@ impl Cursor {
         &mut self,
         site: &Site,
         task: &Task,
-        piece: &Piece,
+        chunk: &Chunk,
         bytes: Bytes,
     ) -> Result<(), RestoreError> {
         let mut batches = Vec::new();
-        if let Err(why) = self.reader.read(piece, bytes, &mut batches) {
-            let why = format!("{} is damaged ({why})", piece.location.key);
-            let first = self.reader.end().max(piece.offsets.start);
-            self.damage.push(task.gap(first..piece.offsets.end.min(task.plan.offsets.end), &why));
+        if let Err(why) = self.reader.read(chunk, bytes, &mut batches) {
+            let why = format!("{} is damaged ({why})", chunk.location.key);
+            let first = self.reader.end().max(chunk.offsets.start);
+            self.damage.push(task.gap(first..chunk.offsets.end.min(task.plan.offsets.end), &why));
             self.reader.leave_extent();
             self.is_skipping = true;
         }

@@ -127,8 +127,8 @@ counted! {
     remote_cache_misses: Counter = "sapwood_remote_cache_misses_total";
     /// The memory of the cache for the object store, including loads in progress. `remote.cache.bytes` limits it.
     remote_cache_bytes: Gauge = "sapwood_remote_cache_bytes";
-    /// The runs that this broker has uploaded again, because they were missing or damaged in the object store.
-    remote_repaired_runs: Counter = "sapwood_remote_repaired_runs_total";
+    /// The remote segments that this broker has uploaded again, because they were missing or damaged in the object store.
+    remote_repaired_segments: Counter = "sapwood_remote_repaired_segments_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
     /// Reads from disk.
@@ -151,7 +151,7 @@ counted! {
     repaired_segments: Counter = "sapwood_repaired_segments_total";
     /// Attempts to restore a damaged segment from another replica that failed.
     failed_repairs: Counter = "sapwood_failed_segment_repairs_total";
-    /// Bytes written to the object store, in runs and backups.
+    /// Bytes written to the object store, in remote segments and backups.
     remote_copy_bytes: Counter = "sapwood_remote_copy_bytes_total", jmx("kafka_server_brokertopicmetrics_remotecopybytes_total");
     /// Requests that write an object to the store.
     remote_copy_requests: Counter = "sapwood_remote_copy_requests_total", jmx("kafka_server_brokertopicmetrics_remotecopyrequests_total");

@@ -50,7 +50,7 @@ struct Content {
     partitions: usize,
     /// The number of offsets. Markers and compaction make the records fewer.
     records: u64,
-    /// The time from its oldest run to the backup.
+    /// The time from its oldest remote segment to the backup.
     span_ms: Option<i64>,
     behind: Vec<String>,
     without_backup: BTreeSet<String>,
@@ -246,7 +246,7 @@ impl Content {
         let image = Image::default().apply(&source.backup.records);
         let notes = restore::metadata(source, config, request).notes;
         let span_ms = source
-            .oldest_run()
+            .oldest_remote_segment()
             .map(|oldest| source.name.time.get().saturating_sub(oldest.get()).max(0));
         let (mut topics, mut content) =
             (BTreeSet::new(), Self { notes, span_ms, ..Self::default() });

@@ -74,7 +74,7 @@ async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     stage.node(SECOND).stop().await;
     stage.node(FIRST).die(Crash::PowerCut);
     stage.node(FIRST).start().await;
-    // A clean restart must not end the doubt.
+    // A clean restart must not end the verification.
     stage.node(FIRST).stop().await;
     stage.node(FIRST).start().await;
     sleep(3 * SESSION).await;

@@ -1,6 +1,6 @@
-//! A benchmark in simulated time: one broker with 1.2 million runs, in a store that takes 100 ms for a request and fails one in a hundred.
+//! A benchmark in simulated time: one broker with 1.2 million remote segments, in a store that takes 100 ms for a request and fails one in a hundred.
 //!
-//! The cluster is restored from a backup that was extended with those runs. The figures are in the statistics of the run.
+//! The cluster is restored from a backup that was extended with those remote segments. The figures are in the statistics of the remote segment.
 
 use std::fs;
 use std::time::Duration;
@@ -17,7 +17,9 @@ use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
 };
 use server::restore::Request;
-use storage::remote::{RemoteLog, Run, RunIndex, RunName, Span, SpanId};
+use storage::remote::{
+    EpochRange, EpochRangeId, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::backups::recovery::{claim, new_machines};
@@ -28,8 +30,8 @@ use crate::sim::store::{Paging, StoreFault};
 use crate::sim::topics::topic;
 
 const PARTITIONS: usize = 6;
-const RUNS_PER_PARTITION: i64 = 200_000;
-const SPAN: SpanId = SpanId { epoch: LeaderEpoch(0), number: 1 };
+const REMOTE_SEGMENTS_PER_PARTITION: i64 = 200_000;
+const EPOCH_RANGE: EpochRangeId = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
 
 const NODE: NodeId = NodeId(1);
 const SWEEPS: u32 = 3;
@@ -73,7 +75,7 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
 
     let memory_without_broker = resident_megabytes()?;
     second.start_stopped().await?;
-    // The broker has only just begun to list its runs.
+    // The broker has only just begun to list its remote segments.
     let memory_before = resident_megabytes()?;
     stage
         .fault_counts
@@ -93,24 +95,25 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     Ok(())
 }
 
-/// Gives the newest backup a long history in each partition of `logs`, and writes its runs. Returns its name.
+/// Gives the newest backup a long history in each partition of `logs`, and writes its remote segments. Returns its name.
 fn extend_backup(stage: &Stage) -> Result<BackupName> {
     let bucket = &stage.world.bucket;
     let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
     let mut backup = Backup::decode(&content)?;
     let id = stage.world.metadata.image().topic(&topic("logs")).context("there is no topic")?.id;
     let date = stage.world.date();
-    let end = Offset(RUNS_PER_PARTITION);
+    let end = Offset(REMOTE_SEGMENTS_PER_PARTITION);
     for log in backup.logs.iter_mut().filter(|log| log.partition.0 == id) {
         log.remote = RemoteLog {
-            spans: [Span { id: SPAN, first: Offset::ZERO, end }].into(),
+            epoch_ranges: [EpochRange { id: EPOCH_RANGE, first: Offset::ZERO, end }].into(),
             ..RemoteLog::default()
         };
         log.tail_start = end;
         log.end = end;
         bucket.apply(|objects| {
             objects.extend(
-                (0..RUNS_PER_PARTITION).map(|offset| run_of(log.partition, Offset(offset), date)),
+                (0..REMOTE_SEGMENTS_PER_PARTITION)
+                    .map(|offset| remote_segment_of(log.partition, Offset(offset), date)),
             )
         });
     }
@@ -118,21 +121,29 @@ fn extend_backup(stage: &Stage) -> Result<BackupName> {
     BackupName::parse(&key).context("an invalid key")
 }
 
-/// Returns the key and the content of a run with one record.
-fn run_of(
+/// Returns the key and the content of a remote segment with one record.
+fn remote_segment_of(
     partition: (TopicId, PartitionIndex),
     first: Offset,
     time: TimestampMs,
 ) -> (String, Bytes) {
-    let mut builder =
-        BatchBuilder::new(BatchOptions { leader_epoch: SPAN.epoch, ..BatchOptions::default() });
+    let mut builder = BatchBuilder::new(BatchOptions {
+        leader_epoch: EPOCH_RANGE.epoch,
+        ..BatchOptions::default()
+    });
     builder.append(time, None, Some(b"old"), &[]);
     let batch = builder.build(first).expect("it has a record");
     let bytes = batch.size_in_bytes() as u64;
-    let run =
-        Run { span: SPAN, first, end: first.next(), last_epoch: SPAN.epoch, youngest: time, bytes };
-    let name = RunName { partition, run };
-    let index = RunIndex::build(&name, std::slice::from_ref(&batch), Vec::new()).encode();
+    let remote_segment = RemoteSegment {
+        epoch_range: EPOCH_RANGE,
+        first,
+        end: first.next(),
+        last_epoch: EPOCH_RANGE.epoch,
+        youngest: time,
+        bytes,
+    };
+    let name = RemoteSegmentName { partition, remote_segment };
+    let index = RemoteSegmentIndex::build(&name, std::slice::from_ref(&batch), Vec::new()).encode();
     (name.key(), [&batch.bytes()[..], &index[..]].concat().into())
 }
 
@@ -140,7 +151,7 @@ fn run_of(
 async fn read_old_offset(stage: &Stage) -> Result<Duration> {
     let began = Instant::now();
     let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(3) };
-    let offset = Offset(RUNS_PER_PARTITION * 9 / 10);
+    let offset = Offset(REMOTE_SEGMENTS_PER_PARTITION * 9 / 10);
     let mut consumer = Consumer::new(stage.world.cluster(0), ConsumerOptions::default());
     consumer.assign([of.clone()]);
     consumer.seek(&of, offset);
@@ -161,8 +172,11 @@ async fn await_sweeps(stage: &mut Stage) -> Result<u32> {
     let mut peak = 0;
     for sweep in 0..SWEEPS {
         // It comes first in the listing, so only a sweep that begins later finds it.
-        let (key, content) =
-            run_of((TopicId::ZERO, PartitionIndex(0)), Offset(sweep.into()), TimestampMs(0));
+        let (key, content) = remote_segment_of(
+            (TopicId::ZERO, PartitionIndex(0)),
+            Offset(sweep.into()),
+            TimestampMs(0),
+        );
         stage.world.bucket.apply(|objects| objects.insert(key.clone(), content));
         let limit = Instant::now() + 2 * SWEEP_INTERVAL;
         while stage.world.bucket.has(&key) {

@@ -19,7 +19,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use server::restore::{Depth, Request, Source};
 use storage::disk::MemDisk;
-use storage::remote::{RUNS_PREFIX, RunName, TAILS_PREFIX};
+use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName, TAILS_PREFIX};
 use tokio::time::{Instant, sleep};
 
 use super::backups::recovery::new_machines;
@@ -43,7 +43,7 @@ const HARMS: [Harm; 4] = [Harm::Lose, Harm::Empty, Harm::Truncate, Harm::FlipBit
 /// Each harm three times: twice with one broker, and once with three.
 pub(super) const CASES: usize = 3 * HARMS.len();
 
-/// Eight records fill a run.
+/// Eight records fill a remote segment.
 const RECORD_BYTES: usize = 9_000;
 
 /// Each sweep reads all objects, and no backup expires by its age.
@@ -101,7 +101,7 @@ async fn strike(stage: &mut Stage, harm: Harm, partitions: &[TopicPartition]) ->
             .fail(StoreFault::Overloaded, Duration::from_millis(stage.rng.random_range(0..8_000)));
     }
     if stage.rng.random_ratio(1, 3) {
-        // A new leader does not know the names of lost runs.
+        // A new leader does not know the names of lost remote segments.
         let victim = any_node(stage);
         halt(stage, victim).await;
         stage.start_stopped().await?;
@@ -129,9 +129,10 @@ fn damage_objects(
     let local_start = local_offsets(stage, tiered).map_or(Offset::ZERO, |offsets| offsets.0);
     let mut only_copies = BTreeMap::new();
     for _ in 0..stage.rng.random_range(1..=3) {
-        let prefix = *[RUNS_PREFIX, RUNS_PREFIX, TAILS_PREFIX, BACKUPS_PREFIX]
-            .choose(&mut stage.rng)
-            .expect("not empty");
+        let prefix =
+            *[REMOTE_SEGMENTS_PREFIX, REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX, BACKUPS_PREFIX]
+                .choose(&mut stage.rng)
+                .expect("not empty");
         let objects = stage.world.bucket.objects(prefix);
         // A store without any backup looks like the wrong one.
         let spared = if prefix == BACKUPS_PREFIX { 1 } else { 0 };
@@ -144,9 +145,9 @@ fn damage_objects(
             continue;
         }
         *stage.fault_counts.entry(prefix).or_default() += 1;
-        if RunName::parse(&key)
-            .is_some_and(|name| name.partition.0 == topic_id && name.run.first < local_start)
-        {
+        if RemoteSegmentName::parse(&key).is_some_and(|name| {
+            name.partition.0 == topic_id && name.remote_segment.first < local_start
+        }) {
             only_copies.entry(key.clone()).or_insert_with(|| content.clone());
         }
         damage_object(stage, harm, key, &content);
@@ -196,12 +197,15 @@ async fn strike_while_a_follower_is_down(
     let topic_id =
         stage.world.metadata.image().topic(&tiered.topic).context("the topic is gone")?.id;
     let mut candidates = Vec::new();
-    for (key, content) in stage.world.bucket.objects(&RunName::prefix((topic_id, tiered.partition)))
+    for (key, content) in
+        stage.world.bucket.objects(&RemoteSegmentName::prefix((topic_id, tiered.partition)))
     {
-        let run = RunName::parse(&key).context("an invalid key")?.run;
+        let remote_segment =
+            RemoteSegmentName::parse(&key).context("an invalid key")?.remote_segment;
         // Without the name, only the epoch of the uploader shows that the follower has the same records.
-        let is_comparable = !matches!(harm, Harm::Lose) || run.span.epoch == run.last_epoch;
-        if is_comparable && kept_from <= run.first && run.end <= kept_to {
+        let is_comparable = !matches!(harm, Harm::Lose)
+            || remote_segment.epoch_range.epoch == remote_segment.last_epoch;
+        if is_comparable && kept_from <= remote_segment.first && remote_segment.end <= kept_to {
             candidates.push((key, content));
         }
     }

@@ -25,10 +25,10 @@ pub(super) enum Case {
     Pressure(&'static [i32]),
     /// All disks are under pressure, and the store has taken no record.
     PressureWithoutStore,
-    /// All disks are under pressure, and the topic has only an active segment, whose runs are old and lack its last record.
+    /// All disks are under pressure, and the topic has only an active segment, whose remote segments are old and lack its last record.
     PressureOnActiveSegment,
-    /// A run vanishes from the store while its records are local.
-    LostRun,
+    /// A remote segment vanishes from the store while its records are local.
+    LostRemoteSegment,
     /// The topic gets a budget when only the store has its records.
     Budget,
     /// A request to offload names the epoch of the previous leader.
@@ -71,7 +71,7 @@ pub(super) const CASES: [Case; 16] = [
     Case::Kill(Step::Offloaded),
     Case::Unreadable,
     Case::PressureOnActiveSegment,
-    Case::LostRun,
+    Case::LostRemoteSegment,
 ];
 
 const SETTINGS: &[&str] = &[
@@ -81,7 +81,7 @@ const SETTINGS: &[&str] = &[
     "storage.min.free.bytes=1000000",
     "group.share.min.record.lock.duration.ms=1000",
 ];
-/// Each record fills a run, and ten fill a segment.
+/// Each record fills a remote segment, and ten fill a segment.
 const RECORD_BYTES: usize = 100 << 10;
 const RECORDS: usize = 25;
 /// An offset after the first two segments.
@@ -106,7 +106,7 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
     );
     let roles: &[_] = if is_cluster { &[Both; 3] } else { &[Both] };
     let mut settings = SETTINGS.to_vec();
-    if matches!(case, Case::PressureOnActiveSegment | Case::LostRun) {
+    if matches!(case, Case::PressureOnActiveSegment | Case::LostRemoteSegment) {
         settings.push("remote.sweep.interval.ms=30000");
     }
     stage.start(case, (roles, 1), &settings).await?;
@@ -115,7 +115,7 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
         Case::Pressure(victims) => Box::pin(scene.pressure(victims)).await,
         Case::PressureWithoutStore => Box::pin(scene.pressure_without_store()).await,
         Case::PressureOnActiveSegment => Box::pin(scene.pressure_on_active_segment()).await,
-        Case::LostRun => Box::pin(scene.lost_run()).await,
+        Case::LostRemoteSegment => Box::pin(scene.lost_remote_segment()).await,
         Case::Budget => Box::pin(scene.budget()).await,
         Case::StaleOffload => Box::pin(scene.stale_offload()).await,
         Case::Unmounted => Box::pin(scene.unmounted()).await,
@@ -179,15 +179,16 @@ impl<'a> Scene<'a> {
         Ok(())
     }
 
-    async fn lost_run(&mut self) -> Result<()> {
+    async fn lost_remote_segment(&mut self) -> Result<()> {
         self.upload().await?;
-        let runs = self.stage.world.bucket.objects("runs/");
-        let (key, content) = runs.into_iter().next().context("no run")?;
+        let remote_segments = self.stage.world.bucket.objects("remote-segments/");
+        let (key, content) = remote_segments.into_iter().next().context("no remote segment")?;
         self.stage.world.bucket.apply(|objects| objects.remove(&key));
         sleep(PATIENCE).await;
         self.offload_all().await?;
-        let is_repaired = self.stage.world.bucket.objects("runs/").contains(&(key, content));
-        ensure!(is_repaired, "the last copy of a run's records leaves the disk");
+        let is_repaired =
+            self.stage.world.bucket.objects("remote-segments/").contains(&(key, content));
+        ensure!(is_repaired, "the last copy of a remote segment's records leaves the disk");
         Ok(())
     }
 
@@ -211,7 +212,7 @@ impl<'a> Scene<'a> {
         self.stage.avoided = Some(NodeId(1));
         let is_replaced = || self.stage.partition(&self.of).leader > old.leader;
         self.until("another broker leads", is_replaced).await?;
-        // The new leader lists its runs meanwhile.
+        // The new leader lists its remote segments meanwhile.
         sleep(PROMPTLY).await;
         self.request_offload_twice(old.leader_epoch).await?;
         ensure!(!self.has_offloaded(), "a request of an earlier epoch offloads records");
@@ -220,7 +221,7 @@ impl<'a> Scene<'a> {
         Ok(())
     }
 
-    /// The first request only makes the leader confirm its runs.
+    /// The first request only makes the leader confirm its remote segments.
     async fn request_offload_twice(&self, epoch: LeaderEpoch) -> Result<()> {
         self.request_offload(epoch).await?;
         sleep(PROMPTLY).await;
@@ -306,13 +307,13 @@ impl<'a> Scene<'a> {
     }
 
     async fn kill(&mut self, step: Step) -> Result<()> {
-        // These records are too few for a run, until local retention waits for them.
+        // These records are too few for a remote segment, until local retention waits for them.
         self.write(5, 100).await?;
         let earlier_puts = self.puts();
         self.set("local.retention.ms", "1").await?;
         let is_done = || match step {
             Step::Sent => self.puts() > earlier_puts,
-            Step::Stored => self.has_objects("runs/"),
+            Step::Stored => self.has_objects("remote-segments/"),
             Step::Committed => self.remote().end() > Offset::ZERO,
             Step::Offloaded => self.has_offloaded(),
         };
@@ -397,7 +398,7 @@ impl<'a> Scene<'a> {
         while !is_met() {
             ensure!(
                 Instant::now() < limit,
-                "the run waits in vain until {what}: {:?}",
+                "the remote segment waits in vain until {what}: {:?}",
                 self.replicas()
             );
             sleep(Duration::from_millis(1)).await;

@@ -4,7 +4,7 @@ use super::{By, Planted};
 
 pub(super) const FAULTS: &[Planted] = &[
     Planted {
-        fault: "the controller accepts the runs of a deposed leader",
+        fault: "the controller accepts the remote segments of a deposed leader",
         by: By::Tiers,
         file: "broker/engine/src/controller/remote.rs",
         place: "is_none_or(|it| «it.leader_epoch != leader_epoch»)",
@@ -18,14 +18,14 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "false",
     },
     Planted {
-        fault: "a leader removes local records whose runs are not committed",
+        fault: "a leader removes local records whose remote segments are not committed",
         by: By::Tiers,
         file: "broker/engine/src/partition/deletion.rs",
         place: "self.local_start_within(wanted, «covered.min(confirmed)»)",
         wrong: "self.tier().map_or(local_start, |tier| tier.reach())",
     },
     Planted {
-        fault: "the sweep takes runs that the current leader may still commit",
+        fault: "the sweep takes remote segments that the current leader may still commit",
         by: By::Tiers,
         file: "broker/engine/src/metadata/image/remote.rs",
         place: "(is_open && «is_ahead»)",
@@ -35,11 +35,11 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "retention.bytes counts records twice that are both local and in the store (KAFKA-20732)",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
-        place: "{ run.bytes } else { «0» }",
-        wrong: "run.bytes",
+        place: "{ remote_segment.bytes } else { «0» }",
+        wrong: "remote_segment.bytes",
     },
     Planted {
-        fault: "a run reaches beyond the last stable offset",
+        fault: "a remote segment reaches beyond the last stable offset",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
         place: "next_end.unwrap_or_else(|| «self.compactable()»)",
@@ -143,7 +143,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "true",
     },
     Planted {
-        fault: "the sweep lists the backups before the runs",
+        fault: "the sweep lists the backups before the remote segments",
         by: By::Backups,
         file: "broker/server/src/backups/sweep.rs",
         place: "let listing = «Listing::fetch(&*remote.bucket).await?»;",
@@ -162,16 +162,16 @@ pub(super) const FAULTS: &[Planted] = &[
 /// The faults of docs/decisions/damaged-objects.md.
 pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
     Planted {
-        fault: "records leave the disk before their run is read back (was a real bug)",
+        fault: "records leave the disk before their remote segment is read back (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/offloads.rs",
         place: "partition.offload(reason, circumstances, «confirmed»)",
         wrong: "Offset(i64::MAX)",
     },
     Planted {
-        fault: "the check of a run ignores its batches",
+        fault: "the check of a remote segment ignores its batches",
         by: By::DamagedObjects,
-        file: "storage/src/remote/run_index.rs",
+        file: "storage/src/remote/remote_segment_index.rs",
         place: "batches_crc != «crc32fast::hash(batches)»",
         wrong: "Self::decode(name, index)?.batches_crc",
     },
@@ -186,7 +186,7 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         fault: "a damaged copy of a compacted log stays",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/repairs.rs",
-        place: "«partition.replace_runs()»;",
+        place: "«partition.replace_remote_segments()»;",
         wrong: "",
     },
     Planted {
@@ -207,14 +207,14 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         fault: "damage never ends",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/sweep.rs",
-        place: "«known.runs().without(&self.missing_runs)»",
-        wrong: "SpanRanges::default()",
+        place: "«known\n                .remote_segments()\n                .without(&self.missing_remote_segments)»",
+        wrong: "RemoteOffsetRanges::default()",
     },
     Planted {
-        fault: "a backup without its runs is shown as good (was a real bug)",
+        fault: "a backup without its remote segments is shown as good (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/engine/src/metadata/damage.rs",
-        place: "any(|needed| «self.runs.overlaps(needed)»)",
+        place: "any(|needed| «self.remote_segments.overlaps(needed)»)",
         wrong: "false",
     },
     Planted {
@@ -232,7 +232,7 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         wrong: "None",
     },
     Planted {
-        fault: "a follower deletes the last copy of a damaged run (was a real bug)",
+        fault: "a follower deletes the last copy of a damaged remote segment (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/replication/fetcher.rs",
         place: "if «self.broker.partitions.keeps_for_repair(hosted, &partition, leader.start)» {",

@@ -10,7 +10,7 @@ use protocol::ids::Offset;
 use sapwood_tests::fixtures::cluster::short_timeouts;
 use sapwood_tests::fixtures::tiers::{Folder, LATEST};
 use sapwood_tests::process::{Cluster, Properties, wait};
-use storage::remote::{Run, verified_batches};
+use storage::remote::{RemoteSegment, verified_batches};
 
 use super::log::{Log, value_of};
 use super::{LIMIT, Tiered};
@@ -32,7 +32,7 @@ fn eager_cleaner(properties: &mut Properties) {
 async fn start(folder: &Folder) -> Tiered {
     let tiered = Tiered::start_with(folder, eager_cleaner);
     tiered.log.create(&format!("-p 1 {COMPACTED}"));
-    put_run(&tiered.log, "gone").await;
+    put_remote_segment(&tiered.log, "gone").await;
     await_store(folder, |_, keys| has_value(keys, "gone"));
     tiered
 }
@@ -41,8 +41,8 @@ async fn put(log: &Log, key: &'static str) {
     log.client().write([Record::new(Log::topic(), "value").key(key)]).await.expect("a record");
 }
 
-/// Writes a record that fills a run.
-async fn put_run(log: &Log, key: &'static str) {
+/// Writes a record that fills a remote segment.
+async fn put_remote_segment(log: &Log, key: &'static str) {
     let record = Record::new(Log::topic(), Bytes::from(vec![b'x'; 256 << 10])).key(key);
     log.client().write([record]).await.expect("a record");
 }
@@ -91,31 +91,42 @@ fn has_value(keys: &Keys, key: &str) -> bool {
     keys.get(key.as_bytes()) == Some(&true)
 }
 
-/// Reads the store as a restore does. Returns `None` unless its runs are one sequence from the start of the log.
-fn replay(folder: &Folder) -> Option<(Vec<Run>, Keys)> {
-    let (mut names, mut keys, mut end) = (folder.run_names(), Keys::new(), Offset::ZERO);
-    // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller run counts.
-    names.sort_by_key(|it| (it.run.first, it.run.end, it.run.bytes));
-    names.dedup_by_key(|it| (it.run.span, it.run.first, it.run.end));
+/// Reads the store as a restore does. Returns `None` unless its remote segments are one sequence from the start of the log.
+fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
+    let (mut names, mut keys, mut end) = (folder.remote_segment_names(), Keys::new(), Offset::ZERO);
+    // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller remote segment counts.
+    names.sort_by_key(|it| {
+        (it.remote_segment.first, it.remote_segment.end, it.remote_segment.bytes)
+    });
+    names.dedup_by_key(|it| {
+        (it.remote_segment.epoch_range, it.remote_segment.first, it.remote_segment.end)
+    });
     for name in &names {
-        if std::mem::replace(&mut end, name.run.end) != name.run.first {
+        if std::mem::replace(&mut end, name.remote_segment.end) != name.remote_segment.first {
             return None;
         }
         let object = Bytes::from(fs::read(folder.root().join(name.key())).ok()?);
-        for batch in verified_batches(object.slice(..name.run.bytes as usize)).expect("batches") {
+        for batch in
+            verified_batches(object.slice(..name.remote_segment.bytes as usize)).expect("batches")
+        {
             for record in batch.records().expect("records") {
                 let record = record.expect("a record");
                 keys.insert(Bytes::copy_from_slice(record.key.as_deref()?), record.value.is_some());
             }
         }
     }
-    Some((names.iter().map(|name| name.run).collect(), keys))
+    Some((names.iter().map(|name| name.remote_segment).collect(), keys))
 }
 
 #[track_caller]
-fn await_store(folder: &Folder, is_wanted: impl Fn(&[Run], &Keys) -> bool) -> (Vec<Run>, Keys) {
-    let found = || replay(folder).filter(|(runs, keys)| is_wanted(runs, keys));
-    wait::until("the store", LIMIT, found).unwrap_or_else(|_| panic!("it has {:?}", folder.runs()))
+fn await_store(
+    folder: &Folder,
+    is_wanted: impl Fn(&[RemoteSegment], &Keys) -> bool,
+) -> (Vec<RemoteSegment>, Keys) {
+    let found =
+        || replay(folder).filter(|(remote_segments, keys)| is_wanted(remote_segments, keys));
+    wait::until("the store", LIMIT, found)
+        .unwrap_or_else(|_| panic!("it has {:?}", folder.remote_segments()))
 }
 
 #[tokio::test]
@@ -132,7 +143,9 @@ async fn a_tombstone_stays_until_the_store_has_it() {
     assert_eq!(records_of(log, "gone").await, [false], "only the value is removed");
 
     fs::rename(&away, folder.root()).expect("the store returns");
-    let (_, keys) = await_store(&folder, |runs, _| runs.iter().any(|run| run.end >= deleted));
+    let (_, keys) = await_store(&folder, |remote_segments, _| {
+        remote_segments.iter().any(|remote_segment| remote_segment.end >= deleted)
+    });
     assert!(!has_value(&keys, "gone"));
     compact_until_gone(log).await;
 }
@@ -149,9 +162,9 @@ async fn a_broker_that_no_longer_uploads_removes_tombstones() {
     tiered.log.await_offset(LATEST, 1);
     delete(&tiered.log, "gone").await;
     compact_until_gone(&tiered.log).await;
-    put_run(&tiered.log, "large").await;
+    put_remote_segment(&tiered.log, "large").await;
 
-    // The old run has the value, so it must not be continued.
+    // The old remote segment has the value, so it must not be continued.
     let restarted = tiered.broker.restart_with(|properties| folder.configure(properties));
     restarted.expect("the broker restarts");
     let (_, keys) = await_store(&folder, |_, keys| has_value(keys, "witness"));
@@ -162,7 +175,7 @@ async fn a_broker_that_no_longer_uploads_removes_tombstones() {
 async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
     let folder = Folder::create();
     let tiered = start(&folder).await;
-    let first = folder.runs()[0].span;
+    let first = folder.remote_segments()[0].epoch_range;
     let (log, count) = (&tiered.log, 4 * SEGMENT_RECORDS);
     fill(log, count, count).await;
     await_store(&folder, |_, keys| has_value(keys, "filler-4000"));
@@ -170,13 +183,16 @@ async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
     let small = |at: i64| Record::new(Log::topic(), "small").key(format!("filler-{at}"));
     log.client().write((0..count).map(small)).await.expect("the records");
     compact(log).await;
-    let (runs, keys) = await_store(&folder, |runs, keys| {
-        let bytes: u64 = runs.iter().map(|run| run.bytes).sum();
+    let (remote_segments, keys) = await_store(&folder, |remote_segments, keys| {
+        let bytes: u64 = remote_segments.iter().map(|remote_segment| remote_segment.bytes).sum();
         bytes < 3_000_000 && has_value(keys, "filler-4000")
     });
     assert!(has_value(&keys, "gone"));
-    for Run { span, .. } in runs {
-        assert!(span.epoch == first.epoch && span.generation() > first.generation(), "{span:?}");
+    for RemoteSegment { epoch_range, .. } in remote_segments {
+        assert!(
+            epoch_range.epoch == first.epoch && epoch_range.generation() > first.generation(),
+            "{epoch_range:?}"
+        );
     }
 }
 
@@ -185,9 +201,9 @@ async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() 
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;
-    // The obsolete value is less than half of the runs, so their size does not trigger a full copy.
-    put_run(log, "kept").await;
-    put_run(log, "also kept").await;
+    // The obsolete value is less than half of the remote segments, so their size does not trigger a full copy.
+    put_remote_segment(log, "kept").await;
+    put_remote_segment(log, "also kept").await;
     await_store(&folder, |_, keys| has_value(keys, "also kept"));
     log.run("topic alter logs -c max.compaction.lag.ms=200");
     delete(log, "gone").await;
@@ -198,7 +214,8 @@ async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() 
     }
     put(log, "later").await;
     let is_purged = || {
-        let bytes: u64 = folder.runs().iter().map(|run| run.bytes).sum();
+        let bytes: u64 =
+            folder.remote_segments().iter().map(|remote_segment| remote_segment.bytes).sum();
         (bytes < 3 * (256 << 10)).then_some(())
     };
     wait::until("the full copy", LIMIT, is_purged).expect("the value is gone");
@@ -209,9 +226,12 @@ async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() 
 async fn a_damaged_copy_is_replaced() {
     let folder = Folder::create();
     let _tiered = start(&folder).await;
-    let damaged = folder.run_names()[0];
-    fs::remove_file(folder.root().join(damaged.key())).expect("the run is removed");
-    await_store(&folder, |runs, keys| has_value(keys, "gone") && runs[0].span != damaged.run.span);
+    let damaged = folder.remote_segment_names()[0];
+    fs::remove_file(folder.root().join(damaged.key())).expect("the remote segment is removed");
+    await_store(&folder, |remote_segments, keys| {
+        has_value(keys, "gone")
+            && remote_segments[0].epoch_range != damaged.remote_segment.epoch_range
+    });
 }
 
 #[tokio::test]
@@ -224,7 +244,7 @@ async fn a_new_leader_continues_the_copy() {
     let mut cluster = cluster.expect("three brokers");
     let mut log = Log::at(cluster.brokers[0].address());
     log.create(&format!("--replica-assignment 1:2 -c min.insync.replicas=1 {COMPACTED}"));
-    put_run(&log, "before").await;
+    put_remote_segment(&log, "before").await;
     await_store(&folder, |_, keys| has_value(keys, "before"));
 
     cluster.brokers[0].kill();

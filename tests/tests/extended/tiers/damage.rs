@@ -19,8 +19,10 @@ fn without_sweeps(properties: &mut Properties) {
 fn upload(tiered: &Tiered, folder: &Folder, options: &str) {
     tiered.log.create(options);
     tiered.log.write(0..HISTORY);
-    wait::until("the runs", LIMIT, || (folder.runs().len() >= 14).then_some(()))
-        .expect("the topic is uploaded");
+    wait::until("the remote segments", LIMIT, || {
+        (folder.remote_segments().len() >= 14).then_some(())
+    })
+    .expect("the topic is uploaded");
     tiered.await_backup();
 }
 
@@ -34,17 +36,21 @@ async fn a_run_that_is_empty_or_corrupt_is_uploaded_again_before_its_records_lea
     let folder = Folder::create();
     let tiered = Tiered::start_with(&folder, without_sweeps);
     upload(&tiered, &folder, "-p 1 -c remote.storage.enable=true");
-    let names = folder.run_names();
-    fs::write(folder.root().join(names[1].key()), "").expect("the run is emptied");
+    let names = folder.remote_segment_names();
+    fs::write(folder.root().join(names[1].key()), "").expect("the remote segment is emptied");
     // No checksum of a batch covers its leader epoch.
     overwrite(&folder.root().join(names[3].key()), 15, &[9]);
-    fs::remove_file(folder.root().join(names[5].key())).expect("the run is removed");
+    fs::remove_file(folder.root().join(names[5].key())).expect("the remote segment is removed");
 
     tiered.log.run("topic alter logs -c local.retention.ms=1h");
     tiered.log.await_offset(EARLIEST_LOCAL, HISTORY);
     tiered.log.assert_has(0..HISTORY).await;
-    assert_eq!(tiered.metric("repaired_runs_total"), 3);
-    assert_eq!(folder.run_names()[..names.len()], names, "the repairs have the same names");
+    assert_eq!(tiered.metric("repaired_segments_total"), 3);
+    assert_eq!(
+        folder.remote_segment_names()[..names.len()],
+        names,
+        "the repairs have the same names"
+    );
 }
 
 #[tokio::test]
@@ -55,14 +61,14 @@ async fn the_sweep_has_runs_repaired_that_nobody_reads_even_by_a_new_leader() {
     });
     upload(&tiered, &folder, "-p 1");
     tiered.await_sweeps();
-    assert_eq!(tiered.metric("repaired_runs_total"), 0);
+    assert_eq!(tiered.metric("repaired_segments_total"), 0);
     tiered.broker.kill();
-    let names = folder.run_names();
-    fs::remove_file(folder.root().join(names[2].key())).expect("the run is removed");
+    let names = folder.remote_segment_names();
+    fs::remove_file(folder.root().join(names[2].key())).expect("the remote segment is removed");
     overwrite(&folder.root().join(names[7].key()), 100, b"damage");
     tiered.broker.restart().expect("the broker restarts");
 
-    tiered.await_metric("repaired_runs_total", |runs| runs == 2);
+    tiered.await_metric("repaired_segments_total", |remote_segments| remote_segments == 2);
     tiered.await_metric("damaged_partitions", |partitions| partitions == 0);
     tiered.await_backup();
     drop(tiered);
@@ -75,9 +81,9 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
     let folder = Folder::create();
     let tiered = Tiered::with_tail(&folder);
     tiered.await_backup();
-    let path = folder.root().join(folder.run_names()[2].key());
-    let content = fs::read(&path).expect("the run");
-    fs::write(&path, "").expect("the run is emptied");
+    let path = folder.root().join(folder.remote_segment_names()[2].key());
+    let content = fs::read(&path).expect("the remote segment");
+    fs::write(&path, "").expect("the remote segment is emptied");
 
     assert!(tiered.log.await_advice("records of logs-0").starts_with("put the objects back"));
     tiered.await_sweeps();
@@ -94,7 +100,7 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
     run_sapwood(&tiered.log.leader.to_string(), "cluster health")
         .expect_err("records cannot be read");
 
-    fs::write(&path, content).expect("the run is put back");
+    fs::write(&path, content).expect("the remote segment is put back");
     tiered.await_metric("damaged_partitions", |partitions| partitions == 0);
     assert_eq!(tiered.backup_kinds().last().expect("a backup"), "consistent");
     tiered.log.run("cluster health");
@@ -105,8 +111,8 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
 async fn the_advice_for_a_run_that_is_lost_for_good_keeps_all_other_records() {
     let folder = Folder::create();
     let tiered = Tiered::with_tail(&folder);
-    let lost = folder.run_names()[2];
-    fs::remove_file(folder.root().join(lost.key())).expect("the run is removed");
+    let lost = folder.remote_segment_names()[2];
+    fs::remove_file(folder.root().join(lost.key())).expect("the remote segment is removed");
 
     let advice = tiered.log.await_advice("records of logs-0");
     let [dump, trim] = commands_in(&advice)[..] else { panic!("{advice}") };
@@ -118,12 +124,12 @@ async fn the_advice_for_a_run_that_is_lost_for_good_keeps_all_other_records() {
     tiered.await_metric("damaged_partitions", |partitions| partitions == 0);
     tiered.await_backup();
     assert_eq!(tiered.backup_kinds().last().expect("a backup"), "consistent");
-    tiered.log.assert_has(lost.run.end.get()..END).await;
+    tiered.log.assert_has(lost.remote_segment.end.get()..END).await;
 
     tiered.log.run("topic create saved -p 1");
     tiered.log.run(&format!("topic load saved --file {file}"));
     let saved = tiered.log.run("topic consume saved -o start -e");
-    assert_eq!(saved.lines().count() as i64, lost.run.first.get());
+    assert_eq!(saved.lines().count() as i64, lost.remote_segment.first.get());
 }
 
 #[tokio::test]
@@ -131,7 +137,7 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
     let old = Folder::create();
     let mut tiered = Tiered::with_history(&old);
     tiered.log.write(HISTORY..2 * HISTORY);
-    wait::until("the runs", LIMIT, || {
+    wait::until("the remote segments", LIMIT, || {
         (tiered.log.offset(LATEST_TIERED) > HISTORY + HISTORY / 2).then_some(())
     })
     .expect("they count");
@@ -149,7 +155,7 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
         began.contains("4096 records of \"logs\"") || began.contains("4,096 records of \"logs\""),
         "{began}"
     );
-    tiered.await_metric("repaired_runs_total", |runs| runs >= 7);
+    tiered.await_metric("repaired_segments_total", |remote_segments| remote_segments >= 7);
     tiered.await_backup();
     assert!(
         tiered.backup_kinds().iter().all(|kind| kind == "damaged"),
@@ -157,7 +163,9 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
         tiered.backup_kinds()
     );
 
-    for name in old.run_names().iter().filter(|name| name.run.end.get() <= HISTORY) {
+    for name in
+        old.remote_segment_names().iter().filter(|name| name.remote_segment.end.get() <= HISTORY)
+    {
         fs::copy(old.root().join(name.key()), new.root().join(name.key()))
             .expect("the object is copied");
     }
@@ -181,15 +189,18 @@ fn a_verification_reads_the_damage_that_a_dry_run_misses() {
         (Some(END), &false.into()),
         "{report}"
     );
-    assert!(report["verified_objects"].as_u64() > Some(folder.runs().len() as u64), "{report}");
+    assert!(
+        report["verified_objects"].as_u64() > Some(folder.remote_segments().len() as u64),
+        "{report}"
+    );
 
-    let damaged = folder.run_names()[4];
+    let damaged = folder.remote_segment_names()[4];
     overwrite(&folder.root().join(damaged.key()), 5_000, b"damage");
     restore(&node, "--dry-run");
     let refusal = try_restore(&node, "--verify");
     assert!(
         refusal.code == Some(1)
-            && refusal.out.contains(&format!("the offsets {} to", damaged.run.first)),
+            && refusal.out.contains(&format!("the offsets {} to", damaged.remote_segment.first)),
         "{refusal:?}"
     );
 }

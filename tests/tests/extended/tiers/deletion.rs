@@ -1,25 +1,25 @@
-//! Deletions move the log start, and the sweep removes the unneeded runs.
+//! Deletions move the log start, and the sweep removes the unneeded remote segments.
 
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
 use sapwood_tests::process::{run_sapwood, wait};
 use storage::remote::TailName;
 
-use super::{END, HISTORY, LIMIT, Tiered, await_runs};
+use super::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 #[tokio::test]
 async fn a_trim_inside_a_run_survives_a_crash() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_tail(&folder);
-    let mut runs = folder.runs();
+    let mut remote_segments = folder.remote_segments();
     tiered.log.run("topic trim logs -o 1001 -y");
     tiered.crash_and_restart();
 
     let log = &tiered.log;
     assert_eq!((log.offset(EARLIEST), log.offset(log.time_of(1_000))), (1_001, 1_001));
     assert_eq!(log.fetch(1_000).0, ErrorCode::OffsetOutOfRange);
-    runs.retain(|run| run.end.get() > 1_001);
-    await_runs(&folder, &runs);
+    remote_segments.retain(|remote_segment| remote_segment.end.get() > 1_001);
+    await_remote_segments(&folder, &remote_segments);
     log.assert_has(1_001..END).await;
 }
 
@@ -27,17 +27,18 @@ async fn a_trim_inside_a_run_survives_a_crash() {
 async fn retention_takes_whole_runs_by_size_and_by_time() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_history(&folder);
-    let runs = folder.runs();
+    let remote_segments = folder.remote_segments();
 
-    // Without one more run, the log would be a byte below its limit.
-    let limit = runs[5..].iter().map(|run| run.bytes).sum::<u64>() + 1;
+    // Without one more remote segment, the log would be a byte below its limit.
+    let limit =
+        remote_segments[5..].iter().map(|remote_segment| remote_segment.bytes).sum::<u64>() + 1;
     tiered.log.run(&format!("topic alter logs -c retention.bytes={limit} -y"));
-    tiered.log.await_offset(EARLIEST, runs[4].first.get());
-    await_runs(&folder, &runs[4..]);
+    tiered.log.await_offset(EARLIEST, remote_segments[4].first.get());
+    await_remote_segments(&folder, &remote_segments[4..]);
 
     // A new leader knows the ages only from a listing.
     tiered.crash_and_restart();
-    let start = runs[8].first.get();
+    let start = remote_segments[8].first.get();
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     let lowering = format!("topic alter logs -c retention.ms={age}");
     let question = run_sapwood(&tiered.log.leader.to_string(), &lowering).expect_err("it asks");
@@ -45,7 +46,7 @@ async fn retention_takes_whole_runs_by_size_and_by_time() {
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     tiered.log.run(&format!("topic alter logs -c retention.ms={age} -y"));
     tiered.log.await_offset(EARLIEST, start);
-    await_runs(&folder, &runs[8..]);
+    await_remote_segments(&folder, &remote_segments[8..]);
     tiered.log.assert_has(start..HISTORY).await;
 }
 
@@ -80,16 +81,16 @@ fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes(
 async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_tail(&folder);
-    let runs = folder.runs();
+    let remote_segments = folder.remote_segments();
     tiered.log.run("topic delete logs -y");
     tiered.await_sweeps();
     tiered.crash_and_restart();
-    assert_eq!(folder.runs(), runs);
+    assert_eq!(folder.remote_segments(), remote_segments);
 
     tiered.log.run("topic undelete logs");
     tiered.log.assert_has(0..END).await;
     tiered.log.run("topic delete logs --purge -y");
-    await_runs(&folder, &[]);
+    await_remote_segments(&folder, &[]);
     let has_no_tail =
         || folder.keys().iter().all(|key| TailName::parse(key).is_none()).then_some(());
     wait::until("the sweep", LIMIT, has_no_tail).expect("no record is left");
@@ -99,11 +100,11 @@ async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
 async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_discarded() {
     let folder = Folder::create();
     let first = Tiered::with_history(&folder);
-    let own = folder.runs();
+    let own = folder.remote_segments();
     let second = Tiered::beside(&folder);
     second.log.create_with_history("-p 1");
-    let all = folder.runs();
-    assert!(all.len() > own.len() && own.iter().all(|run| all.contains(run)));
+    let all = folder.remote_segments();
+    assert!(all.len() > own.len() && own.iter().all(|remote_segment| all.contains(remote_segment)));
 
     let start = own[8].first.get();
     for tiered in [&first, &second] {
@@ -113,11 +114,11 @@ async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_d
         tiered.await_sweeps();
         assert!(tiered.metric("foreign_backups") > 0);
     }
-    assert_eq!(folder.runs(), all);
+    assert_eq!(folder.remote_segments(), all);
     second.log.assert_has(start..HISTORY).await;
 
     drop(second);
     first.log.run("cluster backups discard -y");
-    await_runs(&folder, &own[8..]);
+    await_remote_segments(&folder, &own[8..]);
     first.log.assert_has(start..HISTORY).await;
 }

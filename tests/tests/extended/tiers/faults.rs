@@ -1,4 +1,4 @@
-//! The loss of a disk, a leader, a run or the whole store.
+//! The loss of a disk, a leader, a remote segment or the whole store.
 
 use std::fs;
 use std::path::Path;
@@ -84,25 +84,27 @@ fn segment_bases(dir: &Path) -> Vec<i64> {
 async fn a_missing_or_damaged_run_is_a_retriable_error_until_it_is_trimmed() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_tail(&folder);
-    let names = folder.run_names();
+    let names = folder.remote_segment_names();
     let (missing, damaged) = (names[2], names[5]);
-    fs::remove_file(folder.root().join(missing.key())).expect("the run is removed");
+    fs::remove_file(folder.root().join(missing.key())).expect("the remote segment is removed");
     overwrite(&folder.root().join(damaged.key()), 100, b"damage");
 
     let check = |log: &Log| {
-        assert_unavailable(log, missing.run.first.get());
-        assert_unavailable(log, damaged.run.first.get());
-        for intact in [0, missing.run.first.get() - 1, missing.run.end.get(), HISTORY] {
+        assert_unavailable(log, missing.remote_segment.first.get());
+        assert_unavailable(log, damaged.remote_segment.first.get());
+        for intact in
+            [0, missing.remote_segment.first.get() - 1, missing.remote_segment.end.get(), HISTORY]
+        {
             let is_served = || log.fetch(intact).0.is_none().then_some(());
-            wait::until("an intact run", LIMIT, is_served).expect("it is served");
+            wait::until("an intact remote segment", LIMIT, is_served).expect("it is served");
         }
     };
     check(&tiered.log);
-    // A new leader does not find the missing run in its listing.
+    // A new leader does not find the missing remote segment in its listing.
     tiered.crash_and_restart();
     check(&tiered.log);
 
-    let start = damaged.run.end.get();
+    let start = damaged.remote_segment.end.get();
     tiered.log.run(&format!("topic trim logs -o {start} -y"));
     tiered.log.assert_has(start..END).await;
 }
@@ -132,7 +134,7 @@ fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_tail(&folder);
     fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
-    // A new leader does not know the times of the runs.
+    // A new leader does not know the times of the remote segments.
     tiered.crash_and_restart();
     assert_eq!(tiered.log.offset(tiered.log.time_of(HISTORY + 5)), HISTORY + 5);
 }

@@ -22,7 +22,7 @@ use serde_json::Value;
 use super::{HISTORY, LIMIT};
 
 const TOPIC: &str = "logs";
-/// Eight batches fit into a run.
+/// Eight batches fit into a remote segment.
 const BATCH_RECORDS: usize = 32;
 const VALUE_BYTES: usize = 1_000;
 const MINUTE_MS: i64 = 60_000;
@@ -92,7 +92,7 @@ impl Log {
     pub(super) fn create_with_history(&self, arguments: &str) {
         self.create(&format!("{arguments} -c remote.storage.enable=true"));
         self.write(0..HISTORY);
-        // An earlier limit would make uploads urgent, and so the sizes of runs a matter of chance.
+        // An earlier limit would make uploads urgent, and so the sizes of remote segments a matter of chance.
         self.run("topic alter logs -c local.retention.ms=1h");
         self.await_offset(EARLIEST_LOCAL, HISTORY);
     }

@@ -19,14 +19,14 @@ use sapwood_tests::fixtures::tiers::{Folder, await_backup};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
 use serde_json::Value;
-use storage::remote::Run;
+use storage::remote::RemoteSegment;
 
 use self::log::Log;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// The number of records that are old enough to leave the disk. They fill sixteen runs.
+/// The number of records that are old enough to leave the disk. They fill sixteen remote segments.
 const HISTORY: i64 = 4_096;
-/// The end of the recent records that follow them. These are too few for a run.
+/// The end of the recent records that follow them. These are too few for a remote segment.
 const END: i64 = HISTORY + 64;
 
 /// A single broker with a store.
@@ -112,9 +112,10 @@ impl Tiered {
     }
 }
 
-/// Waits until the store has exactly these runs.
+/// Waits until the store has exactly these remote segments.
 #[track_caller]
-fn await_runs(folder: &Folder, wanted: &[Run]) {
-    let swept = wait::until("the sweep", LIMIT, || (folder.runs() == wanted).then_some(()));
-    assert!(swept.is_ok(), "the store has {:?}, not {wanted:?}", folder.runs());
+fn await_remote_segments(folder: &Folder, wanted: &[RemoteSegment]) {
+    let swept =
+        wait::until("the sweep", LIMIT, || (folder.remote_segments() == wanted).then_some(()));
+    assert!(swept.is_ok(), "the store has {:?}, not {wanted:?}", folder.remote_segments());
 }

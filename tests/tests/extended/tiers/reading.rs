@@ -20,7 +20,7 @@ async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_c
     let mut tiered = Tiered::start(&folder);
     let tail = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
     tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {tail}"));
-    // The crash finds some runs committed, and probably others that are only uploaded.
+    // The crash finds some remote segments committed, and probably others that are only uploaded.
     tiered.log.write(0..HISTORY);
     let has_history = || (tiered.log.offset(EARLIEST_LOCAL) > 0).then_some(());
     wait::until("a history", LIMIT, has_history).expect("records leave the disk");
@@ -90,14 +90,17 @@ async fn read_committed_skips_aborted_transactions_that_span_runs_and_stops_at_o
     log.await_offset(EARLIEST_PENDING_UPLOAD, OPEN);
     let is_remote = || (log.offset(EARLIEST_LOCAL) >= MARKERS_END).then_some(());
     wait::until("the ended transactions to leave the disk", LIMIT, is_remote).expect("in time");
-    // The first run has a record of the aborted transaction, but not its marker. The one with offset 600 has neither.
+    // The first remote segment has a record of the aborted transaction, but not its marker. The one with offset 600 has neither.
     for (offset, aborted) in [(0, vec![0]), (600, Vec::new())] {
         let (code, fetched) = log.fetch(offset);
         let firsts = fetched.aborted_transactions.iter().flatten().map(|it| it.first_offset);
         assert_eq!((code, fetched.last_stable_offset), (ErrorCode::None, OPEN));
         assert_eq!(Vec::from_iter(firsts), aborted);
     }
-    assert_eq!(folder.runs().last().map(|run| run.end.get()), Some(OPEN));
+    assert_eq!(
+        folder.remote_segments().last().map(|remote_segment| remote_segment.end.get()),
+        Some(OPEN)
+    );
 
     open.abort_transaction().await.expect("it is aborted");
     log.await_offset(EARLIEST_LOCAL, LAST_MARKER + 1);

@@ -50,7 +50,8 @@ fn describe_and_usage_show_what_the_store_has() {
     let folder = Folder::create();
     let tiered = Tiered::with_tail(&folder);
     let log = &tiered.log;
-    let stored: u64 = folder.runs().iter().map(|run| run.bytes).sum();
+    let stored: u64 =
+        folder.remote_segments().iter().map(|remote_segment| remote_segment.bytes).sum();
     let topic = await_lag(log);
     assert_eq!(topic["backed_up"], true);
     assert_eq!(topic["remote_bytes"], stored);
@@ -70,7 +71,8 @@ fn the_console_shows_the_store() {
     let folder = Folder::create();
     let tiered = Tiered::with_tail(&folder);
     await_lag(&tiered.log);
-    let stored: u64 = folder.runs().iter().map(|run| run.bytes).sum();
+    let stored: u64 =
+        folder.remote_segments().iter().map(|remote_segment| remote_segment.bytes).sum();
     let size = format!("<dt>In the store</dt><dd>{:.1}\u{a0}MiB", stored as f64 / 1_048_576.0);
     let topic = page(tiered.http, "/topics/logs");
     for text in ["<dt>Backed up</dt><dd>yes", size.as_str(), "% done"] {

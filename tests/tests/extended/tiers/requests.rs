@@ -8,8 +8,8 @@ use sapwood_tests::test_client::partitions_of;
 use super::log::Log;
 use super::{HISTORY, LIMIT, Tiered};
 
-/// A run ends with the batch that fills it, which is the ninth.
-const RUNS: u64 = 15;
+/// A remote segment ends with the batch that fills it, which is the ninth.
+const REMOTE_SEGMENTS: u64 = 15;
 /// Sweeps are due at multiples of their interval since 1970.
 const CENTURY_MS: &str = "3153600000000";
 
@@ -42,11 +42,14 @@ async fn a_run_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
     // Each step allows for the periodic listing of the backups.
     log.run("topic create idle -p 20 -c remote.storage.enable=true -c local.retention.ms=1");
     log.create_with_history("-p 1");
-    // The leader reads each run back before its records leave the disk.
-    assert_at_most([RUNS, RUNS, 1, 0], requests(&tiered), &mut counted);
-    let runs = folder.runs();
-    assert_eq!((runs.len() as u64, folder.keys().len() as u64), (RUNS, RUNS + 2));
-    let batch_bytes: u64 = runs.iter().map(|run| run.bytes).sum();
+    // The leader reads each remote segment back before its records leave the disk.
+    assert_at_most([REMOTE_SEGMENTS, REMOTE_SEGMENTS, 1, 0], requests(&tiered), &mut counted);
+    let remote_segments = folder.remote_segments();
+    assert_eq!(
+        (remote_segments.len() as u64, folder.keys().len() as u64),
+        (REMOTE_SEGMENTS, REMOTE_SEGMENTS + 2)
+    );
+    let batch_bytes: u64 = remote_segments.iter().map(|remote_segment| remote_segment.bytes).sum();
     let written = tiered.metric("copy_bytes_total");
     assert!(written < batch_bytes + batch_bytes / 50, "{written} bytes for {batch_bytes}");
 
@@ -54,7 +57,7 @@ async fn a_run_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
 
     // One GET reads the index, and one the batches.
     log.assert_has(0..HISTORY).await;
-    assert_at_most([0, 2 * RUNS, 1, 0], requests(&tiered), &mut counted);
+    assert_at_most([0, 2 * REMOTE_SEGMENTS, 1, 0], requests(&tiered), &mut counted);
     let read = tiered.metric("fetch_bytes_total") - confirmed;
     assert!((batch_bytes..=written).contains(&read), "{read} bytes of {written}");
 
@@ -98,5 +101,8 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
         let intervals = began.elapsed().as_millis() as u64 / INTERVAL_MS + 2;
         assert_at_most([2 * backups, 0, backups + intervals, backups], now, &mut counted);
     }
-    assert!(folder.keys().iter().any(|key| key.starts_with("tails/")) && folder.runs().is_empty());
+    assert!(
+        folder.keys().iter().any(|key| key.starts_with("tails/"))
+            && folder.remote_segments().is_empty()
+    );
 }

@@ -10,7 +10,7 @@ use sapwood_tests::fixtures::tiers::{
 use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 
 use super::log::Log;
-use super::{END, HISTORY, LIMIT, Tiered, await_runs};
+use super::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 /// Runs a command that must fail with this text.
 #[track_caller]
@@ -28,7 +28,9 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
     let log = &tiered.log;
     log.create("-p 1 -c segment.bytes=1048576 -c local.retention.ms=1h");
     log.write(0..HISTORY);
-    let is_uploaded = || folder.runs().into_iter().find(|run| run.end.get() > 3_000);
+    let is_uploaded = || {
+        folder.remote_segments().into_iter().find(|remote_segment| remote_segment.end.get() > 3_000)
+    };
     wait::until("the uploads", LIMIT, is_uploaded).expect("the topic is backed up");
     tiered.await_sweeps();
     log.await_retention().await;
@@ -53,7 +55,7 @@ async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
     assert_refused(log, &disable, "this change deletes up to ");
     log.run(&format!("{disable} -y"));
     log.await_offset(EARLIEST, HISTORY);
-    await_runs(&folder, &[]);
+    await_remote_segments(&folder, &[]);
     log.assert_has(HISTORY..END).await;
 }
 
@@ -87,7 +89,8 @@ async fn only_a_url_enables_the_feature() {
 
     // The records from before the URL are uploaded too.
     broker.restart_with(|properties| folder.configure(properties)).expect("the broker restarts");
-    let first_run = wait::until("a run", LIMIT, || folder.runs().first().copied());
-    assert_eq!(first_run.expect("the topic is backed up").first.get(), 0);
+    let first_remote_segment =
+        wait::until("a remote segment", LIMIT, || folder.remote_segments().first().copied());
+    assert_eq!(first_remote_segment.expect("the topic is backed up").first.get(), 0);
     assert!(is_feature_enabled(&log).await);
 }

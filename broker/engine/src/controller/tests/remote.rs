@@ -1,7 +1,7 @@
 //! Tests of remote logs and backups.
 
 use protocol::ids::{LeaderEpoch, Offset, TopicName};
-use storage::remote::{Generation, RemoteUpdate, Span, SpanId};
+use storage::remote::{EpochRange, EpochRangeId, Generation, RemoteUpdate};
 
 use super::*;
 use crate::metadata::{
@@ -50,14 +50,15 @@ fn set_level(harness: &mut Harness, level: i16) -> Result<(), ApiError> {
 /// Returns a proposal of the current leader.
 fn proposal(harness: &Harness, start: i64, (first, end): (i64, i64)) -> RemoteProposal {
     let leader_epoch = epoch(harness);
-    let id = SpanId { epoch: leader_epoch, number: first as u64 };
-    let span = Some((Span { id, first: Offset(first), end: Offset(end) }, leader_epoch));
-    let update = Some(RemoteUpdate { span, ..RemoteUpdate::start_at(Offset(start)) });
+    let id = EpochRangeId { epoch: leader_epoch, number: first as u64 };
+    let epoch_range =
+        Some((EpochRange { id, first: Offset(first), end: Offset(end) }, leader_epoch));
+    let update = Some(RemoteUpdate { epoch_range, ..RemoteUpdate::start_at(Offset(start)) });
     RemoteProposal { partition: KEY, leader_epoch, update }
 }
 
-fn propose(harness: &mut Harness, start: i64, span: (i64, i64)) -> RemoteProposal {
-    let proposal = proposal(harness, start, span);
+fn propose(harness: &mut Harness, start: i64, epoch_range: (i64, i64)) -> RemoteProposal {
+    let proposal = proposal(harness, start, epoch_range);
     submit(harness, proposal);
     proposal
 }

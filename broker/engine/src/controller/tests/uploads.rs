@@ -15,7 +15,7 @@ use storage::disk::MemDisk;
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig, Opening, ReadLimits};
 use storage::producer::Origin;
-use storage::remote::{RemoteLog, Run, RunName};
+use storage::remote::{RemoteLog, RemoteSegment, RemoteSegmentName};
 
 use super::Harness;
 use super::remote::{KEY, begin_epoch, epoch, submit, with_topic};
@@ -33,7 +33,7 @@ type Replica = Partition<Rc<Cell<bool>>>;
 #[derive(Clone)]
 struct Put {
     replica: usize,
-    name: RunName,
+    name: RemoteSegmentName,
     batches: Vec<RecordBatch>,
 }
 
@@ -43,7 +43,7 @@ struct Listing {
     replica: usize,
     epoch: LeaderEpoch,
     as_of: Offset,
-    runs: Vec<Run>,
+    remote_segments: Vec<RemoteSegment>,
 }
 
 struct World {
@@ -210,9 +210,14 @@ impl World {
         let end = if next.is_repeated { next.up_to } else { next.up_to.min(first.plus(count)) };
         let batches = read(replica, first..end);
         let last_epoch = batches.last().expect("it has records").header().partition_leader_epoch;
-        let span = replica.begin_upload(&next, end, number).expect("nothing has changed");
-        let run = Run { span, first, end, last_epoch, youngest: NOW, bytes: 1 };
-        self.puts.push(Put { replica: who, name: RunName { partition: KEY, run }, batches });
+        let epoch_range = replica.begin_upload(&next, end, number).expect("nothing has changed");
+        let remote_segment =
+            RemoteSegment { epoch_range, first, end, last_epoch, youngest: NOW, bytes: 1 };
+        self.puts.push(Put {
+            replica: who,
+            name: RemoteSegmentName { partition: KEY, remote_segment },
+            batches,
+        });
     }
 
     fn write(&mut self, age: usize, is_answered: bool) {
@@ -221,7 +226,7 @@ impl World {
             assert_eq!(before.batches, put.batches, "seed {}: a name is reused", self.seed);
         }
         if is_answered {
-            self.replicas[put.replica].finish_upload(put.name.run);
+            self.replicas[put.replica].finish_upload(put.name.remote_segment);
         }
     }
 
@@ -242,15 +247,15 @@ impl World {
     fn list(&mut self, who: usize) {
         let replica = &self.replicas[who];
         if let (Ok(leader), Some(tier)) = (replica.leader(), replica.tier()) {
-            let runs = self.store.values().map(|put| put.name.run).collect();
+            let remote_segments = self.store.values().map(|put| put.name.remote_segment).collect();
             let (epoch, as_of) = (leader.epoch(), tier.log().end());
-            self.listings.push(Listing { replica: who, epoch, as_of, runs });
+            self.listings.push(Listing { replica: who, epoch, as_of, remote_segments });
         }
     }
 
     fn deliver_listing(&mut self, age: usize) {
         if let Some(it) = self.listings.iter().nth_back(age).cloned() {
-            self.replicas[it.replica].note_runs(it.epoch, it.runs);
+            self.replicas[it.replica].record_remote_segments(it.epoch, it.remote_segments);
             self.replicas[it.replica].finish_listing(it.epoch, it.as_of);
         }
     }
@@ -267,7 +272,7 @@ impl World {
 
     fn choose_garbage(&mut self) {
         let image = self.harness.controller.image();
-        let unneeded = self.store.iter().filter(|(_, put)| !image.needs_run(&put.name));
+        let unneeded = self.store.iter().filter(|(_, put)| !image.needs_remote_segment(&put.name));
         self.garbage.extend(unneeded.map(|(key, _)| key.clone()));
     }
 
@@ -277,14 +282,15 @@ impl World {
         }
     }
 
-    /// Checks that the store has all records of the spans, and that a record which has counted stays until it is deleted.
+    /// Checks that the store has all records of the epoch ranges, and that a record which has counted stays until it is deleted.
     fn check_store(&mut self) {
         let (seed, remote) = (self.seed, self.remote().unwrap_or_default());
         assert!((self.start..=self.deleted).contains(&remote.start), "seed {seed}: {remote:?}");
         self.start = remote.start;
-        let runs = self.store.values().filter(|put| remote.contains(&put.name.run));
+        let remote_segments =
+            self.store.values().filter(|put| remote.contains(&put.name.remote_segment));
         let mut stored = BTreeMap::new();
-        for batch in runs.flat_map(|put| &put.batches) {
+        for batch in remote_segments.flat_map(|put| &put.batches) {
             let offset = batch.header().base_offset;
             assert!(stored.insert(offset, batch).is_none(), "seed {seed}: runs overlap");
             self.counted.entry(offset).or_insert_with(|| batch.clone());

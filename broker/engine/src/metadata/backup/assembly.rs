@@ -34,7 +34,7 @@ structs! {
 #[derive(Debug, Default)]
 pub struct Assembly {
     backup: Backup,
-    /// The partitions without a report, as far as their runs go.
+    /// The partitions without a report, as far as their remote segments go.
     missing_logs: Vec<LogBackup>,
     missing_coordinators: BTreeSet<(TopicName, PartitionIndex)>,
     flaw: Option<String>,
@@ -94,7 +94,9 @@ impl Assembly {
     /// Returns the backup. The previous one of this cluster fills its gaps.
     pub fn finish(self, previous: &Backup) -> Backup {
         let Self { mut backup, missing_logs, missing_coordinators, .. } = self;
-        backup.logs.extend(missing_logs.into_iter().map(|runs| carry_over(runs, previous)));
+        backup.logs.extend(
+            missing_logs.into_iter().map(|remote_segments| carry_over(remote_segments, previous)),
+        );
         backup.logs.sort_by_key(|log| log.partition);
 
         let place = |it: &CoordinatorBackup| (it.topic.clone(), it.partition);
@@ -166,7 +168,12 @@ impl Assembly {
 
     fn add_missing_log(&mut self, image: &Image, place: (Key, LeaderEpoch), coverage: Coverage) {
         let remote = image.remote().log(place.0);
-        self.missing_logs.push(LogBackup::of_runs(place, remote, Offset::ZERO, coverage));
+        self.missing_logs.push(LogBackup::of_remote_segments(
+            place,
+            remote,
+            Offset::ZERO,
+            coverage,
+        ));
     }
 
     fn note_flaw(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
@@ -182,17 +189,24 @@ struct Reported {
     quiet: BTreeSet<(PartitionIndex, LeaderEpoch)>,
 }
 
-/// Returns the state of a partition in the previous backup if that reaches further than its runs, but without deleted records.
-fn carry_over(runs: LogBackup, previous: &Backup) -> LogBackup {
-    let Some(earlier) = previous.log(runs.partition).filter(|it| it.end > runs.end) else {
-        return runs;
+/// Returns the state of a partition in the previous backup if that reaches further than its remote segments, but without deleted records.
+fn carry_over(remote_segments: LogBackup, previous: &Backup) -> LogBackup {
+    let Some(earlier) =
+        previous.log(remote_segments.partition).filter(|it| it.end > remote_segments.end)
+    else {
+        return remote_segments;
     };
-    if runs.coverage == Coverage::Excluded {
-        let place = (runs.partition, runs.leader_epoch);
-        return LogBackup::of_runs(place, Some(&runs.remote), earlier.end, runs.coverage);
+    if remote_segments.coverage == Coverage::Excluded {
+        let place = (remote_segments.partition, remote_segments.leader_epoch);
+        return LogBackup::of_remote_segments(
+            place,
+            Some(&remote_segments.remote),
+            earlier.end,
+            remote_segments.coverage,
+        );
     }
     let mut log = earlier.clone();
-    log.remote.apply(&log.remote.admit(RemoteUpdate::start_at(runs.remote.start)));
+    log.remote.apply(&log.remote.admit(RemoteUpdate::start_at(remote_segments.remote.start)));
     log.tail_start = log.tail_start.max(log.remote.end());
     if log.coverage == Coverage::Complete {
         log.coverage = Coverage::Behind;

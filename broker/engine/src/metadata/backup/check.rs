@@ -25,8 +25,9 @@ impl Backup {
 }
 
 fn has_possible_offsets(log: &LogBackup) -> bool {
-    let spans = log.remote.spans.iter().flat_map(|span| [span.first, span.end]);
-    let mut offsets = spans.chain([log.remote.start, log.tail_start, log.end]);
+    let epoch_ranges =
+        log.remote.epoch_ranges.iter().flat_map(|epoch_range| [epoch_range.first, epoch_range.end]);
+    let mut offsets = epoch_ranges.chain([log.remote.start, log.tail_start, log.end]);
     offsets.all(|offset| (Offset::ZERO..OFFSET_MAX).contains(&offset))
 }
 

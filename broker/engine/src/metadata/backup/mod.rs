@@ -11,7 +11,7 @@ use storage::remote::{RemoteLog, Series, TailName};
 pub use self::assembly::{Assembly, BrokerReport};
 pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
 use super::codec::{CodecError, Field, Reader, enums, put_varint, structs};
-use super::{Image, Record, SpanRange, framing};
+use super::{Image, Record, RemoteOffsetRange, framing};
 use crate::machine::fields::Encoded;
 
 const MAGIC: &[u8] = b"SWB1";
@@ -60,7 +60,7 @@ pub struct LogBackup {
     pub partition: (TopicId, PartitionIndex),
     /// The epoch of the leader that has reported it.
     pub leader_epoch: LeaderEpoch,
-    /// The log start offset, and the runs.
+    /// The log start offset, and the remote segments.
     pub remote: RemoteLog,
     /// The first offset that tails supply. It exceeds the end of `remote` only if the leader had lost records.
     pub tail_start: Offset,
@@ -79,7 +79,7 @@ pub enum Coverage {
     Complete,
     /// An earlier state.
     Behind,
-    /// At most the runs that it had when its topic's settings ended the uploads.
+    /// At most the remote segments that it had when its topic's settings ended the uploads.
     Excluded,
 }
 
@@ -209,22 +209,22 @@ impl Backup {
         self.logs.get(at)
     }
 
-    /// Returns the offsets for which a restore needs runs.
-    pub fn span_ranges(&self) -> impl Iterator<Item = SpanRange> {
-        self.logs.iter().flat_map(|log| SpanRange::of_log(log.partition, &log.remote))
+    /// Returns the offsets for which a restore needs remote segments.
+    pub fn offset_ranges(&self) -> impl Iterator<Item = RemoteOffsetRange> {
+        self.logs.iter().flat_map(|log| RemoteOffsetRange::of_log(log.partition, &log.remote))
     }
 }
 
 impl LogBackup {
-    /// Returns a partition of which only the runs are known. Without any, it is empty, and ends at `end` or later.
-    pub fn of_runs(
+    /// Returns a partition of which only the remote segments are known. Without any, it is empty, and ends at `end` or later.
+    pub fn of_remote_segments(
         (partition, leader_epoch): ((TopicId, PartitionIndex), LeaderEpoch),
         remote: Option<&RemoteLog>,
         end: Offset,
         coverage: Coverage,
     ) -> Self {
         let mut remote = remote.cloned().unwrap_or_default();
-        if remote.spans.is_empty() {
+        if remote.epoch_ranges.is_empty() {
             remote.start = remote.start.max(end);
         }
         let end = remote.end();

@@ -1,5 +1,5 @@
 use protocol::ids::{NodeId, ProducerId, TimestampMs};
-use storage::remote::{RemoteUpdate, Span, SpanId};
+use storage::remote::{EpochRange, EpochRangeId, RemoteUpdate};
 use uuid::Uuid;
 
 use super::*;
@@ -25,11 +25,17 @@ fn name(topic: &str) -> TopicName {
     TopicName::new(topic).expect("a valid name")
 }
 
-/// Returns a remote log with runs up to offset 90.
-fn runs_from(start: i64) -> RemoteUpdate {
-    let span =
-        Span { id: SpanId { epoch: EPOCH, number: 255 }, first: Offset(10), end: Offset(90) };
-    RemoteUpdate { span: Some((span, EPOCH)), ..RemoteUpdate::start_at(Offset(start)) }
+/// Returns a remote log with remote segments up to offset 90.
+fn remote_segments_from(start: i64) -> RemoteUpdate {
+    let epoch_range = EpochRange {
+        id: EpochRangeId { epoch: EPOCH, number: 255 },
+        first: Offset(10),
+        end: Offset(90),
+    };
+    RemoteUpdate {
+        epoch_range: Some((epoch_range, EPOCH)),
+        ..RemoteUpdate::start_at(Offset(start))
+    }
 }
 
 fn image(start: i64) -> Image {
@@ -42,17 +48,24 @@ fn image(start: i64) -> Image {
         records.push(TopicRecord { id, name: name(topic) }.into());
         records.push(PartitionRecord::new(id, partition, &[NODE], &[NODE]).into());
     }
-    records.push(RemoteLogRecord { topic_id, partition, update: Some(runs_from(start)) }.into());
+    records.push(
+        RemoteLogRecord { topic_id, partition, update: Some(remote_segments_from(start)) }.into(),
+    );
     Image::default().apply(&records)
 }
 
 fn report() -> BrokerReport {
     let mut remote = RemoteLog::default();
-    remote.apply(&runs_from(40));
+    remote.apply(&remote_segments_from(40));
     let log = LogBackup {
         end: Offset(99),
         series: Some(Series { chain: CHAIN, node: NODE, number: 5 }),
-        ..LogBackup::of_runs((LOGS, EPOCH), Some(&remote), Offset::ZERO, Coverage::Complete)
+        ..LogBackup::of_remote_segments(
+            (LOGS, EPOCH),
+            Some(&remote),
+            Offset::ZERO,
+            Coverage::Complete,
+        )
     };
     let coordinator = CoordinatorBackup {
         topic: name(TopicName::CONSUMER_OFFSETS),

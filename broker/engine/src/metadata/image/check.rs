@@ -13,7 +13,7 @@ impl Image {
     /// - A leader is in the ISR, and its broker is alive.
     /// - The successor in a handover is a follower of a leader.
     /// - No broker epoch is higher than the last one that was assigned.
-    /// - A remote log belongs to a partition that exists or is in the trash. Its spans ascend, and end after its start.
+    /// - A remote log belongs to a partition that exists or is in the trash. Its epoch ranges ascend, and end after its start.
     /// - The census, and the partitions that count toward quotas, agree with a scan.
     pub fn check(&self) -> Result<(), String> {
         self.check_indexes()?;
@@ -43,8 +43,11 @@ impl Image {
     fn check_remote_logs(&self) -> Result<(), String> {
         for (&(topic, index), log) in self.remote.logs() {
             let exists = self.partition_count(topic).is_some_and(|it| index.get() < it as i32);
-            let ascends = log.spans.is_sorted_by(|one, next| one.end <= next.first);
-            if !exists || !ascends || log.spans.iter().any(|span| span.end <= log.start) {
+            let ascends = log.epoch_ranges.is_sorted_by(|one, next| one.end <= next.first);
+            if !exists
+                || !ascends
+                || log.epoch_ranges.iter().any(|epoch_range| epoch_range.end <= log.start)
+            {
                 return Err(format!("the remote log of {topic}-{index} is invalid: {log:?}"));
             }
         }

@@ -1,11 +1,11 @@
-//! The objects in the store that belong to this cluster: the runs of its partitions, and its backups.
+//! The objects in the store that belong to this cluster: the remote segments of its partitions, and its backups.
 
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId};
-use storage::remote::{RemoteLog, RunName};
+use storage::remote::{RemoteLog, RemoteSegmentName};
 use uuid::Uuid;
 
 use super::Image;
-use crate::metadata::damage::{Damage, SpanRange};
+use crate::metadata::damage::{Damage, RemoteOffsetRange};
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{BackupRecord, DamageRecord, Record, RemoteLogRecord};
 
@@ -50,9 +50,9 @@ impl Remote {
         self.logs.range(move |key| key.0.cmp(&topic)).map(|((_, index), log)| (*index, log))
     }
 
-    /// Returns the offsets for which the remote logs need runs.
-    pub fn span_ranges(&self) -> impl Iterator<Item = SpanRange> {
-        self.logs().flat_map(|(partition, log)| SpanRange::of_log(*partition, log))
+    /// Returns the offsets for which the remote logs need remote segments.
+    pub fn offset_ranges(&self) -> impl Iterator<Item = RemoteOffsetRange> {
+        self.logs().flat_map(|(partition, log)| RemoteOffsetRange::of_log(*partition, log))
     }
 
     /// Returns the objects that are known to be missing or damaged.
@@ -60,9 +60,10 @@ impl Remote {
         &self.damage
     }
 
-    /// Returns the partitions whose remote logs lack an intact run. Its cost grows only with the damage.
+    /// Returns the partitions whose remote logs lack an intact remote segment. Its cost grows only with the damage.
     pub fn damaged_partitions(&self) -> Vec<(TopicId, PartitionIndex)> {
-        let mut partitions = Vec::from_iter(self.damage.runs().iter().map(|range| range.partition));
+        let mut partitions =
+            Vec::from_iter(self.damage.remote_segments().iter().map(|range| range.partition));
         partitions.dedup();
         partitions.retain(|key| {
             self.log(*key).is_some_and(|log| self.damage.in_log(*key, log).next().is_some())
@@ -95,9 +96,9 @@ impl Remote {
         other.chains.iter().all(|(chain, last)| self.has_begun(*chain, last.number))
     }
 
-    /// Returns whether a run counts.
-    pub fn contains(&self, name: &RunName) -> bool {
-        self.log(name.partition).is_some_and(|log| log.contains(&name.run))
+    /// Returns whether a remote segment counts.
+    pub fn contains(&self, name: &RemoteSegmentName) -> bool {
+        self.log(name.partition).is_some_and(|log| log.contains(&name.remote_segment))
     }
 
     pub(super) fn fold_log(&mut self, record: &RemoteLogRecord) {
@@ -160,13 +161,15 @@ impl Image {
         this == *other
     }
 
-    /// Returns whether a run counts, or its leader may still commit it. If not, and the run was listed before this image was
+    /// Returns whether a remote segment counts, or its leader may still commit it. If not, and the remote segment was listed before this image was
     /// taken, no later image needs it either.
-    pub fn needs_run(&self, name: &RunName) -> bool {
+    pub fn needs_remote_segment(&self, name: &RemoteSegmentName) -> bool {
         let (topic, index) = name.partition;
         let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));
-        let is_open = partition.is_some_and(|it| it.leader_epoch <= name.run.span.epoch);
-        let is_ahead = self.remote.log(name.partition).is_none_or(|log| log.may_gain(&name.run));
+        let is_open =
+            partition.is_some_and(|it| it.leader_epoch <= name.remote_segment.epoch_range.epoch);
+        let is_ahead =
+            self.remote.log(name.partition).is_none_or(|log| log.may_gain(&name.remote_segment));
         self.remote.contains(name) || (is_open && is_ahead)
     }
 }

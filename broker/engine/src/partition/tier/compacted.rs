@@ -1,27 +1,26 @@
-//! The uploads of a compacted log. Its runs serve only the backup, so it has no history, and its leader never lists them.
+//! The uploads of a compacted log. Its remote segments serve only the backup, so it has no history, and its leader never lists them.
 //!
-//! The runs are like a consumer that is behind: they have old values, and so the cleaner must keep the tombstones and markers that they
-//! still lack. A *full copy* reads the log from its start, in a new [generation](Generation). It comes first, and again when most of the
-//! runs' records are obsolete, or when a new leader's log does not continue them. One update then replaces all spans.
+//! The remote segments are like a consumer that is behind: they have old values, and so the cleaner must keep the tombstones and markers that they
+//! still lack. A *full copy* reads the log from its start, in a new [generation](Generation). It comes first, and again when most of the remote segments' records are obsolete, or when a new leader's log does not continue them. One update then replaces all epoch ranges.
 
 use protocol::ids::{LeaderEpoch, Offset};
-use storage::remote::{Generation, RemoteLog, RemoteUpdate, Run};
+use storage::remote::{Generation, RemoteLog, RemoteSegment, RemoteUpdate};
 
 use super::Tier;
 use crate::partition::{Partition, PendingRecords, Waiter};
 
-/// The size below which runs are not worth replacing.
+/// The size below which remote segments are not worth replacing.
 const REPLACED_BYTES_MIN: u64 = 64 << 10;
 
 impl Tier {
-    /// Returns the state of a leader that has no use for these runs. It skips a generation, so that they do not look like news.
+    /// Returns the state of a leader that has no use for these remote segments. It skips a generation, so that they do not look like news.
     pub(super) fn replacing(epoch: LeaderEpoch, old: &RemoteLog, log_end: Offset) -> Self {
         let generation = Generation { number: old.generation.number.saturating_add(1), bytes: 0 };
         let log = RemoteLog { is_compacted: true, generation, ..RemoteLog::default() };
         let mut tier = Self::new(epoch, log);
         tier.begin_copy(log_end);
-        if old.spans.is_empty() {
-            // Tails back up a small log for far fewer requests, so its first run waits like any other.
+        if old.epoch_ranges.is_empty() {
+            // Incremental segments back up a small log for far fewer requests, so its first remote segment waits like any other.
             tier.awaited = Offset::ZERO;
         }
         tier
@@ -30,7 +29,7 @@ impl Tier {
     /// Begins a full copy. It must reach the present end of the log: it may read a value whose tombstone precedes that end, and another
     /// replica may have removed both.
     fn begin_copy(&mut self, log_end: Offset) {
-        self.abandon_span();
+        self.abandon_epoch_range();
         (self.copy_end, self.awaited) = (Some(log_end), log_end);
     }
 
@@ -39,10 +38,10 @@ impl Tier {
         self.copy_end.is_some()
     }
 
-    /// Returns the generation that the log has once the uploaded runs count.
+    /// Returns the generation that the log has once the uploaded remote segments count.
     pub(super) fn uploaded_generation(&self) -> Generation {
         let Generation { number, bytes } = self.log.generation;
-        let uploaded: u64 = self.uploaded.iter().map(|run| run.bytes).sum();
+        let uploaded: u64 = self.uploaded.iter().map(|remote_segment| remote_segment.bytes).sum();
         match self.copy_end {
             Some(_) => Generation { number: number.saturating_add(1), bytes: uploaded },
             None => Generation { number, bytes: bytes + uploaded },
@@ -50,11 +49,19 @@ impl Tier {
     }
 
     pub(super) fn compacted_update(&self, start: Offset) -> Option<RemoteUpdate> {
-        let counts = |run: &&Run| run.end > start && self.copy_end.is_none_or(|end| run.end >= end);
-        let span = self.span.zip(self.uploaded.last().filter(counts).map(|run| run.last_epoch));
-        let generation = span.map(|_| self.uploaded_generation());
-        let has_moved = !self.log.spans.is_empty() && start > self.log.start;
-        (span.is_some() || has_moved).then_some(RemoteUpdate { start, span, generation })
+        let counts = |remote_segment: &&RemoteSegment| {
+            remote_segment.end > start && self.copy_end.is_none_or(|end| remote_segment.end >= end)
+        };
+        let epoch_range = self.epoch_range.zip(
+            self.uploaded.last().filter(counts).map(|remote_segment| remote_segment.last_epoch),
+        );
+        let generation = epoch_range.map(|_| self.uploaded_generation());
+        let has_moved = !self.log.epoch_ranges.is_empty() && start > self.log.start;
+        (epoch_range.is_some() || has_moved).then_some(RemoteUpdate {
+            start,
+            epoch_range,
+            generation,
+        })
     }
 
     pub(super) fn follow_compacted(&mut self, log: &RemoteLog) {
@@ -62,7 +69,9 @@ impl Tier {
             self.copy_end = None;
         }
         self.log = log.clone();
-        self.uploaded.retain(|run| run.end > log.start && !log.contains(run));
+        self.uploaded.retain(|remote_segment| {
+            remote_segment.end > log.start && !log.contains(remote_segment)
+        });
     }
 }
 
@@ -80,8 +89,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Begins a full copy of a compacted log, because its runs are damaged or have kept obsolete values for too long.
-    pub fn replace_runs(&mut self) {
+    /// Begins a full copy of a compacted log, because its remote segments are damaged or have kept obsolete values for too long.
+    pub fn replace_remote_segments(&mut self) {
         let end = self.log.end_offset();
         if let Some(tier) =
             self.tier.as_deref_mut().filter(|tier| tier.log.is_compacted && !tier.is_copying())
@@ -97,7 +106,7 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then.
-    /// Does nothing if a run is due before they expire.
+    /// Does nothing if a remote segment is due before they expire.
     pub fn await_upload(&mut self, up_to: Offset, delete_retention_ms: i64) {
         if delete_retention_ms >= PendingRecords::AGE_MAX.as_millis() as i64 {
             return;

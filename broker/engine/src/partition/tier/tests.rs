@@ -1,7 +1,7 @@
 //! Tests of a leader that uploads.
 
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
-use storage::remote::{RemoteLog, Run};
+use storage::remote::{RemoteLog, RemoteSegment};
 
 use crate::machine::Instant;
 use crate::partition::tests::{Woken, led, trim};
@@ -20,14 +20,16 @@ fn synced(records: i64) -> Partition<Woken> {
     partition
 }
 
-fn upload(partition: &mut Partition<Woken>, end: i64) -> Run {
+fn upload(partition: &mut Partition<Woken>, end: i64) -> RemoteSegment {
     let (next, end) = (partition.next_upload().expect("records are waiting"), Offset(end));
-    let span = partition.begin_upload(&next, end, next.from.get() as u64).expect("it is current");
+    let epoch_range =
+        partition.begin_upload(&next, end, next.from.get() as u64).expect("it is current");
     let bytes = (end.get() - next.from.get()) as u64 * BATCH_BYTES;
     let (last_epoch, youngest) = (LeaderEpoch(1), TimestampMs(0));
-    let run = Run { span, first: next.from, end, last_epoch, youngest, bytes };
-    partition.finish_upload(run);
-    run
+    let remote_segment =
+        RemoteSegment { epoch_range, first: next.from, end, last_epoch, youngest, bytes };
+    partition.finish_upload(remote_segment);
+    remote_segment
 }
 
 fn commit(partition: &mut Partition<Woken>) -> RemoteLog {
@@ -50,8 +52,13 @@ fn offload(partition: &mut Partition<Woken>, before: i64) -> i64 {
     partition.offsets().local_start.get()
 }
 
-fn list(partition: &mut Partition<Woken>, epoch: LeaderEpoch, as_of: Offset, runs: Vec<Run>) {
-    partition.note_runs(epoch, runs);
+fn list(
+    partition: &mut Partition<Woken>,
+    epoch: LeaderEpoch,
+    as_of: Offset,
+    remote_segments: Vec<RemoteSegment>,
+) {
+    partition.record_remote_segments(epoch, remote_segments);
     partition.finish_listing(epoch, as_of);
 }
 
@@ -64,7 +71,7 @@ fn lead(partition: &mut Partition<Woken>, epoch: i32, remote: &RemoteLog) {
 #[test]
 fn a_leader_offloads_only_runs_that_are_committed_and_known() {
     let mut partition = synced(10);
-    let runs = vec![upload(&mut partition, 4), upload(&mut partition, 8)];
+    let remote_segments = vec![upload(&mut partition, 4), upload(&mut partition, 8)];
     assert_eq!(offload(&mut partition, 2), 0, "nothing is committed");
     let remote = commit(&mut partition);
     assert_eq!(offload(&mut partition, 2), 2);
@@ -72,10 +79,10 @@ fn a_leader_offloads_only_runs_that_are_committed_and_known() {
     assert!(partition.next_upload().is_some_and(|next| next.is_awaited));
 
     lead(&mut partition, 2, &remote);
-    assert_eq!(offload(&mut partition, 4), 2, "the runs are not listed");
-    list(&mut partition, LeaderEpoch(2), remote.end(), runs[1..].to_vec());
-    assert_eq!(offload(&mut partition, 8), 2, "a run is missing");
-    list(&mut partition, LeaderEpoch(2), remote.end(), runs);
+    assert_eq!(offload(&mut partition, 4), 2, "the remote segments are not listed");
+    list(&mut partition, LeaderEpoch(2), remote.end(), remote_segments[1..].to_vec());
+    assert_eq!(offload(&mut partition, 8), 2, "a remote segment is missing");
+    list(&mut partition, LeaderEpoch(2), remote.end(), remote_segments);
     assert_eq!(offload(&mut partition, 8), 8);
     assert_eq!(partition.segment_boundaries(), Ok([0, 8, 10].map(Offset).to_vec()));
 }
@@ -104,9 +111,9 @@ fn the_repair_of_the_local_part_of_a_run_hides_that_part() {
     let damaged = upload(&mut partition, 4);
     let next = upload(&mut partition, 8);
     commit(&mut partition);
-    let repair = Run { first: Offset(2), ..damaged };
-    partition.note_runs(damaged.span.epoch, vec![repair]);
-    partition.note_runs(damaged.span.epoch, vec![damaged, next]);
+    let repair = RemoteSegment { first: Offset(2), ..damaged };
+    partition.record_remote_segments(damaged.epoch_range.epoch, vec![repair]);
+    partition.record_remote_segments(damaged.epoch_range.epoch, vec![damaged, next]);
     let tier = partition.tier().expect("it uploads");
     assert_eq!(
         [1, 2, 3, 4].map(|offset| tier.find(Offset(offset))),
@@ -117,7 +124,7 @@ fn the_repair_of_the_local_part_of_a_run_hides_that_part() {
 #[test]
 fn retention_counts_each_record_once_and_waits_for_the_listing() {
     let mut partition = synced(8);
-    let runs = Vec::from_iter([2, 4, 8].map(|end| upload(&mut partition, end)));
+    let remote_segments = Vec::from_iter([2, 4, 8].map(|end| upload(&mut partition, end)));
     let remote = commit(&mut partition);
     // The only segment counts as empty once the local start lies within it.
     for (before, counted) in [(0, 8), (2, 2), (3, 2), (4, 4), (8, 8)] {
@@ -128,7 +135,7 @@ fn retention_counts_each_record_once_and_waits_for_the_listing() {
     broker.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
     lead(&mut partition, 2, &remote);
     assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(0)));
-    list(&mut partition, LeaderEpoch(2), remote.end(), runs);
+    list(&mut partition, LeaderEpoch(2), remote.end(), remote_segments);
     assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(2)));
 }
 
@@ -167,19 +174,22 @@ fn a_leader_that_has_missed_an_epoch_continues_the_remote_log() {
 }
 
 /// Returns the leader of a compacted log whose first copy counts.
-fn copied(records: i64) -> (Partition<Woken>, Run, RemoteLog) {
+fn copied(records: i64) -> (Partition<Woken>, RemoteSegment, RemoteLog) {
     let mut partition = synced(records);
     partition.plan_full_copy();
-    let run = upload(&mut partition, records);
+    let remote_segment = upload(&mut partition, records);
     let remote = commit(&mut partition);
-    (partition, run, remote)
+    (partition, remote_segment, remote)
 }
 
 #[test]
 fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
     let mut partition = synced(10);
     partition.plan_full_copy();
-    assert!(partition.next_upload().is_some_and(|next| !next.is_awaited), "tails are cheaper");
+    assert!(
+        partition.next_upload().is_some_and(|next| !next.is_awaited),
+        "incremental segments are cheaper"
+    );
     upload(&mut partition, 4);
     assert!(partition.next_upload().is_some_and(|next| next.is_awaited && next.is_compacted));
     assert_eq!((partition.remote_update(), partition.backed_up_to(None)), (None, Offset(0)));
@@ -204,8 +214,8 @@ fn the_cleaner_hurries_a_run_only_for_tombstones_that_expire_within_a_day() {
 
 #[test]
 fn a_compacted_log_has_no_history() {
-    let (mut partition, run, remote) = copied(10);
-    list(&mut partition, run.span.epoch, remote.end(), vec![run]);
+    let (mut partition, remote_segment, remote) = copied(10);
+    list(&mut partition, remote_segment.epoch_range.epoch, remote.end(), vec![remote_segment]);
     assert_eq!(offload(&mut partition, 4), 0);
     trim(&mut partition, 6).expect("allowed");
     assert_eq!(partition.offsets().start, Offset(6));
@@ -220,7 +230,7 @@ fn a_new_leader_continues_the_runs_of_a_compacted_log() {
     partition.plan_full_copy();
     assert_eq!(upload(&mut partition, 8).first, Offset(6));
     let remote = commit(&mut partition);
-    assert_eq!((remote.spans.len(), remote.generation.bytes), (2, 8 * BATCH_BYTES));
+    assert_eq!((remote.epoch_ranges.len(), remote.generation.bytes), (2, 8 * BATCH_BYTES));
 }
 
 /// After an unclean election, its start would hide the first records of this log from the backup.
@@ -235,16 +245,20 @@ fn no_log_continues_a_compacted_one_whose_runs_have_expired() {
 fn bloated_runs_are_replaced_and_become_garbage() {
     let (mut partition, replaced, mut old) = copied(10);
     old.generation.bytes = 1 << 20;
-    assert!(partition.follow_remote(replaced.span.epoch, &old));
+    assert!(partition.follow_remote(replaced.epoch_range.epoch, &old));
     partition.plan_full_copy();
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(0));
-    let run = upload(&mut partition, 4);
+    let remote_segment = upload(&mut partition, 4);
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(4));
-    assert!(old.may_gain(&run), "the sweep spares the copy");
+    assert!(old.may_gain(&remote_segment), "the sweep spares the copy");
 
     upload(&mut partition, 10);
     let remote = commit(&mut partition);
-    assert!(remote.contains(&run) && !remote.contains(&replaced) && !remote.may_gain(&replaced));
+    assert!(
+        remote.contains(&remote_segment)
+            && !remote.contains(&replaced)
+            && !remote.may_gain(&replaced)
+    );
     partition.plan_full_copy();
     assert_eq!(partition.next_upload(), None);
 }

@@ -22,7 +22,7 @@ pub(crate) struct PendingFolder {
 }
 
 impl Partitions {
-    /// Begins or ends the doubt about a replica.
+    /// Begins or ends the verification of a replica.
     pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
         let before = std::mem::replace(&mut *hosted.doubt.lock(), doubt);
         hosted.review_for(Chore::Condition);

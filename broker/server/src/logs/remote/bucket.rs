@@ -53,7 +53,7 @@ impl Bucket {
         self.is_own.store(is_own, Ordering::Relaxed);
     }
 
-    /// Returns whether this broker may upload runs.
+    /// Returns whether this broker may upload remote segments.
     pub(crate) fn takes_uploads(&self) -> bool {
         self.is_own()
             && !self.is_read_only

@@ -1,23 +1,23 @@
-//! The cache through which all readers get the records of runs. It is in memory, and allocated on use.
+//! The cache through which all readers get the records of remote segments. It is in memory, and allocated on use.
 //!
-//! A reader never waits for a request of its own. It asks for a piece of a run, the loader gets that from the store, and the reader
+//! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the loader gets that from the store, and the reader
 //! looks again when it has [arrived](Arrival). So a load completes even if its reader has left, and all readers share it.
 //!
-//! Readers get copies, for which their accounts pay. A response that is never read thus keeps no piece alive.
+//! Readers get copies, for which their accounts pay. A response that is never read thus keeps no chunk alive.
 //!
 //! | module | subject |
 //! |---|---|
-//! | `streams` | the size of a reader's pieces, and its read-ahead |
-//! | `lookup` | the pieces and indexes that a read needs |
+//! | `streams` | the size of a reader's chunks, and its read-ahead |
+//! | `lookup` | the chunks and indexes that a read needs |
 //! | `inventory` | the order of the loads, and the items that make room for them |
 //! | `loader` | the requests to the store |
-//! | `piece` | the batches of a piece |
+//! | `chunk` | the batches of a chunk |
 
 mod arrival;
+mod chunk;
 mod inventory;
 mod loader;
 mod lookup;
-mod piece;
 mod streams;
 
 use std::fmt::Display;
@@ -32,7 +32,7 @@ use parking_lot::Mutex;
 use platform::{Clock, Tasks, Workers};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TimestampMs};
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use tokio::sync::Notify;
 
 pub(crate) use self::arrival::Arrival;
@@ -46,13 +46,13 @@ use crate::logs::{Partitions, Services};
 use crate::scheduling::Tenant;
 use crate::telemetry::Metrics;
 
-/// The minimum time between two log lines about missing runs. Consumers retry without end.
+/// The minimum time between two log lines about missing remote segments. Consumers retry without end.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The size from which a copy would delay the other connections of a network thread. A fetch may make dozens in a row.
 const LONG_COPY_BYTES: usize = 256 << 10;
 
-/// The pieces of runs that readers need, within `remote.cache.bytes`.
+/// The chunks of remote segments that readers need, within `remote.cache.bytes`.
 #[derive(Debug)]
 pub(crate) struct Cache {
     state: Mutex<State>,
@@ -101,41 +101,41 @@ impl Cache {
         }
     }
 
-    /// Copies batches from `name`, the first run of the plan. The result is empty only if the first batch exceeds the limits.
+    /// Copies batches from `name`, the first remote segment of the plan. The result is empty only if the first batch exceeds the limits.
     pub(crate) fn read(
         &self,
         tenant: &Tenant,
-        name: &RunName,
+        name: &RemoteSegmentName,
         plan: &RemotePlan,
     ) -> Result<Chunk, NotRead> {
-        let (key, piece) = self.look_up(tenant, plan, |lookup| {
-            let found = lookup.piece(name, plan.from);
+        let (key, chunk) = self.look_up(tenant, plan, |lookup| {
+            let found = lookup.chunk(name, plan.from);
             lookup.read_ahead(plan);
             found
         })?;
-        let is_long = plan.limits.max_bytes.min(piece.memory_bytes()) >= LONG_COPY_BYTES;
-        let chunk = self.workers.block_in_place_if(is_long, || piece.copy(plan));
-        if let Some(end) = chunk.end() {
+        let is_long = plan.limits.max_bytes.min(chunk.memory_bytes()) >= LONG_COPY_BYTES;
+        let copy = self.workers.block_in_place_if(is_long, || chunk.copy(plan));
+        if let Some(end) = copy.end() {
             let (mut state, now) = (self.state.lock(), self.clock.instant());
             let is_last = end >= plan.limits.up_to;
             if is_last {
                 state.streams.end(tenant, plan.partition, plan.from);
             } else {
-                state.streams.advance(tenant, plan.partition, plan.from..end, chunk.bytes.len());
+                state.streams.advance(tenant, plan.partition, plan.from..end, copy.bytes.len());
             }
-            if is_last || end >= piece.end() {
+            if is_last || end >= chunk.end() {
                 state.inventory.claim(key, tenant, Claim::Passed, now);
                 self.changed.notify_one();
             }
         }
-        Ok(chunk)
+        Ok(copy)
     }
 
-    /// Returns an offset of a run at or before its first record with at least this timestamp.
+    /// Returns an offset of a remote segment at or before its first record with at least this timestamp.
     pub(crate) fn first_reaching(
         &self,
         tenant: &Tenant,
-        name: &RunName,
+        name: &RemoteSegmentName,
         plan: &RemotePlan,
         time: TimestampMs,
     ) -> Result<Option<Offset>, NotRead> {
@@ -149,7 +149,7 @@ impl Cache {
             *next_warning = now.after(WARNING_INTERVAL);
             tracing::error!(
                 %place, %problem,
-                "a run is missing or damaged in the object store, and consumers wait for it; `sapwood doctor` names the remedy"
+                "a remote segment is missing or damaged in the object store, and consumers wait for it; `sapwood doctor` names the remedy"
             );
         }
     }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use engine::controller::{ApiError, ReportDamage};
-use engine::metadata::{DamagedItem, Image, SpanRange};
+use engine::metadata::{DamagedItem, Image, RemoteOffsetRange};
 use platform::{Store, StoreError, StoreErrorKind, Workers};
-use storage::remote::{RunError, RunIndex, RunName, TailName};
+use storage::remote::{RemoteSegmentError, RemoteSegmentIndex, RemoteSegmentName, TailName};
 use tracing::{error, warn};
 
 use crate::logs::Partitions;
@@ -22,7 +22,7 @@ const LOGGED_MAX: usize = 20;
 /// An object with records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ObjectName {
-    Run(RunName),
+    Run(RemoteSegmentName),
     Tail(TailName),
 }
 
@@ -36,7 +36,9 @@ pub(crate) enum Integrity {
 
 impl ObjectName {
     pub(crate) fn parse(key: &str) -> Option<Self> {
-        RunName::parse(key).map(Self::Run).or_else(|| TailName::parse(key).map(Self::Tail))
+        RemoteSegmentName::parse(key)
+            .map(Self::Run)
+            .or_else(|| TailName::parse(key).map(Self::Tail))
     }
 
     pub(crate) fn key(&self) -> String {
@@ -46,10 +48,10 @@ impl ObjectName {
         }
     }
 
-    /// Returns its length, without the index of a run.
+    /// Returns its length, without the index of a remote segment.
     pub(crate) fn bytes(&self) -> u64 {
         match self {
-            Self::Run(name) => name.run.bytes,
+            Self::Run(name) => name.remote_segment.bytes,
             Self::Tail(name) => name.bytes,
         }
     }
@@ -57,7 +59,7 @@ impl ObjectName {
     /// Returns whether the intact object can have this length.
     pub(crate) fn allows_length(&self, length: u64) -> bool {
         match self {
-            Self::Run(name) => RunIndex::allows_length(name, length),
+            Self::Run(name) => RemoteSegmentIndex::allows_length(name, length),
             Self::Tail(name) => length == name.bytes,
         }
     }
@@ -69,7 +71,7 @@ impl ObjectName {
         workers: &Workers,
     ) -> Result<Integrity, StoreError> {
         let length_max = match &self {
-            Self::Run(name) => name.run.bytes + RunIndex::bytes_max(name),
+            Self::Run(name) => name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name),
             Self::Tail(name) => name.bytes,
         };
         let key = self.key();
@@ -82,12 +84,14 @@ impl ObjectName {
             Err(error) => return Err(error),
         };
         let verify = move || match &self {
-            Self::Run(name) => RunIndex::verify(name, &object),
+            Self::Run(name) => RemoteSegmentIndex::verify(name, &object),
             Self::Tail(name) => name.verify(&object),
         };
         let reason = match workers.run(verify).await {
             Ok(Ok(())) => return Ok(Integrity::Intact),
-            Ok(Err(unsupported @ RunError::Unsupported { .. })) => unsupported.to_string(),
+            Ok(Err(unsupported @ RemoteSegmentError::Unsupported { .. })) => {
+                unsupported.to_string()
+            }
             Ok(Err(damage)) => return Ok(Integrity::Damaged(damage.to_string())),
             Err(panic) => panic.to_string(),
         };
@@ -121,8 +125,8 @@ impl Partitions {
 }
 
 fn log_damage(image: &Image, item: &DamagedItem, items: usize) {
-    let SpanRange { partition: key, span } = match item {
-        DamagedItem::Runs(range) => *range,
+    let RemoteOffsetRange { partition: key, epoch_range } = match item {
+        DamagedItem::RemoteSegments(range) => *range,
         DamagedItem::Object(object) => {
             warn!(%object, items, "an object of a backup is missing or damaged; the next backup does not need it");
             return;
@@ -130,7 +134,7 @@ fn log_damage(image: &Image, item: &DamagedItem, items: usize) {
     };
     let topic = image.topics().by_id(key.0).map_or("(deleted)", |topic| topic.name.as_str());
     error!(
-        partition = %format_args!("{topic}-{}", key.1), from = %span.first, to = %span.end, prefix = %RunName::prefix(key), items,
+        partition = %format_args!("{topic}-{}", key.1), from = %epoch_range.first, to = %epoch_range.end, prefix = %RemoteSegmentName::prefix(key), items,
         "records are missing or damaged in the object store. A replica that still has them uploads them again; otherwise \
          `sapwood doctor` names the remedy. Check that nothing else deletes or changes objects there"
     );

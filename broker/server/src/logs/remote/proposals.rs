@@ -1,4 +1,4 @@
-//! Proposals: a leader asks the controller to count its new runs and log starts, and follows the outcome in its image.
+//! Proposals: a leader asks the controller to count its new remote segments and log starts, and follows the outcome in its image.
 //!
 //! This never waits for the store, and writes to no log dir. A broker without a store needs it too, or the start of a log that another
 //! broker has uploaded could never move.
@@ -81,7 +81,7 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
         }
         let submitted = submit(&partitions, &proposals).await;
         if let Some(why) = submitted.as_ref().err().filter(|_| !is_failing) {
-            warn!(%why, "cannot commit uploaded runs and log starts; trying again every second");
+            warn!(%why, "cannot commit uploaded remote segments and log starts; trying again every second");
         }
         is_failing = submitted.is_err();
         partitions.round(|it| drop(it.collect_proposals())).await;
@@ -100,7 +100,7 @@ async fn submit(partitions: &Partitions, proposals: &[RemoteProposal]) -> Result
 }
 
 impl Partitions {
-    /// Proposes the new runs and the new log start of a locked leader, if it has any.
+    /// Proposes the new remote segments and the new log start of a locked leader, if it has any.
     pub(crate) fn propose_update(&self, hosted: &HostedPartition, partition: &Partition) {
         if partition.remote_update().is_some() {
             self.proposals.want(hosted.key());
@@ -129,7 +129,7 @@ impl Partitions {
         let is_compacted = partition.tier()?.log().is_compacted;
         let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
         let gives_up = if is_compacted {
-            // Without further uploads, these runs would make the cleaner keep tombstones forever.
+            // Without further uploads, these remote segments would make the cleaner keep tombstones forever.
             !config.cleanup_policy.compact || !self.backs_up(hosted, config)
         } else {
             let is_unfit = !config.remote_backup_enable || config.cleanup_policy.compact;

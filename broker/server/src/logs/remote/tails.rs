@@ -1,4 +1,4 @@
-//! Tails: the records that a backup needs, but that no run has yet.
+//! Tails: the records that a backup needs, but that no remote segment has yet.
 //!
 //! ```text
 //! cut_logs ─► LogCut ─► minus its series ─► measure ─► is it behind? ─► read, check, PUT ─► the series grows
@@ -38,7 +38,7 @@ const LONG_PLAN: usize = 1_000;
 pub(crate) struct Tails {
     chain: Uuid,
     names: Vec<TailName>,
-    /// The series of the partitions that had records after their runs in the last cut.
+    /// The series of the partitions that had records after their remote segments in the last cut.
     sent: BTreeMap<Key, Sent>,
 }
 

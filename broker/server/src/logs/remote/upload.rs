@@ -1,9 +1,9 @@
 //! Uploads: a leader copies its records to the store, one run at a time.
 //!
 //! ```text
-//! the agenda ─► is a run due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
-//!            └► are the runs of earlier leaders unknown? ─► queue ─► LIST
-//! an offload ─► queue ─► GET ─► is the run intact? ─► the offload
+//! the agenda ─► is a remote segment due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
+//!            └► are the remote segments of earlier leaders unknown? ─► queue ─► LIST
+//! an offload ─► queue ─► GET ─► is the remote segment intact? ─► the offload
 //! damage in the metadata ─► are its records local? ─► queue ─► read, check, PUT, GET ─► the metadata
 //! ```
 //!
@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::TopicConfig;
-use engine::metadata::SpanRange;
+use engine::metadata::RemoteOffsetRange;
 use engine::partition::Seek;
 use platform::{Store, StoreError, Tasks};
 use protocol::ids::{TimestampMs, TopicName};
@@ -40,7 +40,7 @@ pub(in crate::logs) use self::progress::UploadProgress;
 use self::progress::Verdict;
 use self::queue::Queue;
 use self::repairs::Repairs;
-pub(super) use self::transfer::{PIECE_BYTES, TENANT, check_piece};
+pub(super) use self::transfer::{CHUNK_BYTES, TENANT, check_chunk};
 use super::Remote;
 use super::damage::{Integrity, ObjectName};
 use crate::logs::Partitions;
@@ -60,7 +60,7 @@ const SHORT_PAUSE: Duration = Duration::from_secs(2);
 /// The uploads and the listings of a broker.
 #[derive(Debug, Default)]
 pub(crate) struct Uploads {
-    /// The partitions in which a run is due.
+    /// The partitions in which a remote segment is due.
     due: Queue,
     backoff: Backoff,
     budget: Budget,
@@ -77,19 +77,19 @@ pub(super) struct Uploader {
 }
 
 impl Uploads {
-    /// Looks for the runs that a reader needs, and that the leader does not know.
+    /// Looks for the remote segments that a reader needs, and that the leader does not know.
     pub(crate) fn seek(&self, hosted: &HostedPartition, seek: Seek) {
         if hosted.upload.want_seek(seek) {
             self.listings.sought.push(hosted.key());
         }
     }
 
-    /// Notes that a leader has found no intact run with these offsets. It reports that within a second.
-    pub(crate) fn note_damage(&self, range: SpanRange) {
+    /// Notes that a leader has found no intact remote segment with these offsets. It reports that within a second.
+    pub(crate) fn note_damage(&self, range: RemoteOffsetRange) {
         self.repairs.found.lock().insert(range);
     }
 
-    /// Returns whether the last listing of runs has failed.
+    /// Returns whether the last listing of remote segments has failed.
     pub(crate) fn has_failed_listing(&self) -> bool {
         self.listings.is_failing()
     }
@@ -102,9 +102,9 @@ pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &
         tasks.restarted("the choice of uploads", &uploader, move |it| it.visit_regularly(log_dir));
     }
     tasks.restarted("the uploads", &uploader, transfer::run);
-    tasks.restarted("the listings of runs", &uploader, listings::run);
-    tasks.restarted("the confirmations of runs", &uploader, confirmations::run);
-    tasks.restarted("the repairs of runs", &uploader, repairs::run);
+    tasks.restarted("the listings of remote segments", &uploader, listings::run);
+    tasks.restarted("the confirmations of remote segments", &uploader, confirmations::run);
+    tasks.restarted("the repairs of remote segments", &uploader, repairs::run);
 }
 
 /// Returns whether the new records of a topic go to the store.
@@ -180,7 +180,7 @@ impl Uploader {
         result
     }
 
-    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all runs would seem to be missing.
+    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all remote segments would seem to be missing.
     async fn await_own_bucket(&self) {
         while !self.remote.bucket.is_own() {
             self.partitions.ticks.wait(TICK).await;

@@ -25,7 +25,7 @@ use crate::logs::topic::tail;
 /// The replica in a [`FreeSpace`] request that asks only for offloads.
 pub(super) const ONLY_OFFLOADS: NodeId = NodeId(-1);
 
-/// The number of a partition's oldest runs and segments that the planner of the budgets hears of.
+/// The number of a partition's oldest remote segments and segments that the planner of the budgets hears of.
 const DESCRIBED_MAX: usize = 1_000;
 
 impl Partitions {
@@ -103,7 +103,7 @@ impl Partitions {
         if circumstances.policy.tail.is_none() || !self.has_remote_logs() {
             return;
         }
-        // The settings may be newer than this leader epoch, which ends when the remote log is removed. Its runs are garbage then.
+        // The settings may be newer than this leader epoch, which ends when the remote log is removed. Its remote segments are garbage then.
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }

@@ -372,7 +372,7 @@ mod tests {
         let mut expired =
             |waits: u32, date| expiry.expired(Instant(waits * CORRECTION_WAIT), date, DELAY);
         assert_eq!(expired(0, Some(TODAY)), []);
-        // A doubt starts the wait again.
+        // An untrusted clock starts the wait again.
         assert_eq!(expired(1, None), []);
         assert_eq!(expired(2, Some(TODAY)), []);
         assert_eq!(expired(3, Some(TODAY)), [DELETION]);

@@ -1,4 +1,4 @@
-//! The archive: all runs and tails that were ever sent to the store. It reads a backup as a restore would, but with its own code.
+//! The archive: all remote segments and tails that were ever sent to the store. It reads a backup as a restore would, but with its own code.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,14 +11,16 @@ use engine::metadata::backup::{Backup, LogBackup};
 use protocol::batch::batches;
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{Offset, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition};
-use storage::remote::{RemoteLog, Run, RunName, TailDirectory, TailName, TailSlice};
+use storage::remote::{
+    RemoteLog, RemoteSegment, RemoteSegmentName, TailDirectory, TailName, TailSlice,
+};
 
 use super::ledger::{Contents, Entry, Log};
 use crate::sim::history::Mark;
 
 type Key = (TopicId, PartitionIndex);
 
-/// The records and the markers in a run or a slice.
+/// The records and the markers in a remote segment or a slice.
 type Items = Vec<(Offset, Item)>;
 
 #[derive(Debug)]
@@ -30,17 +32,21 @@ enum Item {
 
 #[derive(Debug, Default)]
 pub(super) struct Archive {
-    /// The runs of each partition by their keys, which ascend with their first offsets.
-    runs: BTreeMap<Key, BTreeMap<String, (Run, Items)>>,
+    /// The remote segments of each partition by their keys, which ascend with their first offsets.
+    remote_segments: BTreeMap<Key, BTreeMap<String, (RemoteSegment, Items)>>,
     tails: BTreeMap<TailName, Vec<(TailSlice, Items)>>,
 }
 
 impl Archive {
-    /// Adds an object, if it is a run or a tail.
+    /// Adds an object, if it is a remote segment or a tail.
     pub(super) fn add(&mut self, key: &str, content: &Bytes) -> Result<()> {
-        if let Some(RunName { partition, run }) = RunName::parse(key) {
-            let items = read_items(part(content, 0, run.bytes)?)?;
-            self.runs.entry(partition).or_default().insert(key.to_owned(), (run, items));
+        if let Some(RemoteSegmentName { partition, remote_segment }) = RemoteSegmentName::parse(key)
+        {
+            let items = read_items(part(content, 0, remote_segment.bytes)?)?;
+            self.remote_segments
+                .entry(partition)
+                .or_default()
+                .insert(key.to_owned(), (remote_segment, items));
         } else if let Some(name) = TailName::parse(key) {
             let (skipped, mut slices) = (u64::from(name.directory_bytes), Vec::new());
             for slice in TailDirectory::decode(&part(content, 0, skipped)?)?.0 {
@@ -52,22 +58,29 @@ impl Archive {
         Ok(())
     }
 
-    /// Returns the keys of the runs that count.
-    pub(super) fn run_keys(&self, partition: Key, remote: &RemoteLog) -> Result<Vec<String>> {
-        let runs = Vec::from_iter(self.runs_in(partition, remote));
-        for span in remote.spans.iter() {
-            let ranges = runs.iter().map(|(_, (run, _))| run.first..run.end).collect();
-            check_cover(span.first.max(remote.start)..span.end, ranges)
-                .with_context(|| format!("the runs of {partition:?} with {remote:?}"))?;
+    /// Returns the keys of the remote segments that count.
+    pub(super) fn remote_segment_keys(
+        &self,
+        partition: Key,
+        remote: &RemoteLog,
+    ) -> Result<Vec<String>> {
+        let remote_segments = Vec::from_iter(self.remote_segments_in(partition, remote));
+        for epoch_range in remote.epoch_ranges.iter() {
+            let ranges = remote_segments
+                .iter()
+                .map(|(_, (remote_segment, _))| remote_segment.first..remote_segment.end)
+                .collect();
+            check_cover(epoch_range.first.max(remote.start)..epoch_range.end, ranges)
+                .with_context(|| format!("the remote segments of {partition:?} with {remote:?}"))?;
         }
-        Ok(runs.into_iter().map(|(key, _)| key.clone()).collect())
+        Ok(remote_segments.into_iter().map(|(key, _)| key.clone()).collect())
     }
 
     /// Returns the keys of all objects that a backup names.
     pub(super) fn needs_of(&self, backup: &Backup) -> Result<Vec<String>> {
         let mut keys = Vec::from_iter(backup.tails.iter().map(TailName::key));
         for log in &backup.logs {
-            keys.extend(self.run_keys(log.partition, &log.remote)?);
+            keys.extend(self.remote_segment_keys(log.partition, &log.remote)?);
         }
         Ok(keys)
     }
@@ -95,19 +108,19 @@ impl Archive {
         Ok(contents)
     }
 
-    fn runs_in<'a>(
+    fn remote_segments_in<'a>(
         &'a self,
         partition: Key,
         remote: &'a RemoteLog,
-    ) -> impl Iterator<Item = (&'a String, &'a (Run, Items))> {
-        let all = self.runs.get(&partition).into_iter().flatten();
-        all.filter(move |(_, (run, _))| remote.contains(run))
+    ) -> impl Iterator<Item = (&'a String, &'a (RemoteSegment, Items))> {
+        let all = self.remote_segments.get(&partition).into_iter().flatten();
+        all.filter(move |(_, (remote_segment, _))| remote.contains(remote_segment))
     }
 
     fn read_log(&self, backup: &Backup, log: &LogBackup) -> Result<Log> {
         let (start, mut items) = (log.remote.start, BTreeMap::new());
-        for (_, (run, all)) in self.runs_in(log.partition, &log.remote) {
-            items.extend(within(all, run.first.max(start)..run.end));
+        for (_, (remote_segment, all)) in self.remote_segments_in(log.partition, &log.remote) {
+            items.extend(within(all, remote_segment.first.max(start)..remote_segment.end));
         }
         let mut ranges = Vec::new();
         if let Some(series) = log.series {

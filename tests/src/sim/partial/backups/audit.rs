@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use engine::metadata::backup::{Backup, BackupKind, BackupName};
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use tokio::time::Instant;
 
 use super::archive::Archive;
@@ -68,8 +68,8 @@ impl Audit {
     /// Checks that the store has all objects that the metadata and the kept backups name.
     pub(super) fn check_objects(&self, world: &World) -> Result<()> {
         for (partition, remote) in world.metadata.image().remote().logs() {
-            let runs = self.archive.run_keys(*partition, remote)?;
-            check_presence(world, &runs).context("the metadata")?;
+            let remote_segments = self.archive.remote_segment_keys(*partition, remote)?;
+            check_presence(world, &remote_segments).context("the metadata")?;
         }
         for kept in self.kept.iter().filter(|it| it.is_protected) {
             check_presence(world, &kept.needs).with_context(|| kept.name.key())?;
@@ -100,10 +100,17 @@ impl Audit {
     }
 }
 
-/// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its two runs will do.
+/// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its two remote segments will do.
 pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
     let place = |key: &str| {
-        RunName::parse(key).map(|it| (it.partition, it.run.span, it.run.first, it.run.end))
+        RemoteSegmentName::parse(key).map(|it| {
+            (
+                it.partition,
+                it.remote_segment.epoch_range,
+                it.remote_segment.first,
+                it.remote_segment.end,
+            )
+        })
     };
     let has_twin = |lost: &str| {
         place(lost).is_some()

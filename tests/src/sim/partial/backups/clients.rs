@@ -27,9 +27,9 @@ const PATIENCE: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_millis(500);
 
 const RECORD_BYTES: usize = 100;
-/// The size of a value in the table. Its runs are due only by their size.
+/// The size of a value in the table. Its remote segments are due only by their size.
 const VALUE_BYTES: usize = 2_000;
-/// The number of keys in the table. Most values are in a run before their tombstones are written.
+/// The number of keys in the table. Most values are in a remote segment before their tombstones are written.
 const KEYS: u32 = 60;
 
 pub(super) struct Client {

@@ -1,4 +1,4 @@
-//! The ends of a run, in which a second cluster takes over or runs beside the original.
+//! The ends of a remote segment, in which a second cluster takes over or runs beside the original.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::join;
 use rand::RngExt;
 use server::restore::Source;
-use storage::remote::RUNS_PREFIX;
+use storage::remote::REMOTE_SEGMENTS_PREFIX;
 use tokio::time::{Instant, sleep};
 
 use super::audit::check_presence;
@@ -78,19 +78,19 @@ async fn come_back(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up a sweep of the original, until a restored cluster has runs of its own.
+/// Holds up a sweep of the original, until a restored cluster has remote segments of its own.
 async fn restore_during_sweep(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.heal();
-    bucket.close(Gate::ListingOfRuns, scene.stage.rng.random_range(0..2));
+    bucket.close(Gate::ListingOfRemoteSegments, scene.stage.rng.random_range(0..2));
     scene.until("a sweep begins", |_| bucket.holds_a_request()).await?;
     let (_, site) = Box::pin(restore(scene, second, ATTEMPTS)).await?;
     scene.add(site);
-    let has_runs = |_: &Scene<'_>| {
+    let has_remote_segments = |_: &Scene<'_>| {
         let mut uploads = bucket.uploads_from(0).into_iter();
-        uploads.any(|it| it.user != bucket.user() && it.key.starts_with(RUNS_PREFIX))
+        uploads.any(|it| it.user != bucket.user() && it.key.starts_with(REMOTE_SEGMENTS_PREFIX))
     };
-    scene.until("the restored cluster uploads", has_runs).await?;
+    scene.until("the restored cluster uploads", has_remote_segments).await?;
     scene.watch_up_to(1_000).await?;
     bucket.open();
     scene.watch(PROMPTLY, |_| false).await.map(drop)
@@ -160,7 +160,7 @@ async fn restore(
     Box::pin(take_over(scene, second, &source)).await
 }
 
-/// Checks that a restored cluster has its runs, and starts it.
+/// Checks that a restored cluster has its remote segments, and starts it.
 async fn take_over(
     scene: &mut Scene<'_>,
     second: &mut Stage,
@@ -168,9 +168,9 @@ async fn take_over(
 ) -> Result<(Contents, Site)> {
     scene.audit()?;
     let archive = &scene.sites[0].audit.archive;
-    let mut runs = archive.needs_of(&source.backup)?;
-    runs.retain(|key| key.starts_with(RUNS_PREFIX));
-    check_presence(&second.world, &runs).context("the restored cluster")?;
+    let mut remote_segments = archive.needs_of(&source.backup)?;
+    remote_segments.retain(|key| key.starts_with(REMOTE_SEGMENTS_PREFIX));
+    check_presence(&second.world, &remote_segments).context("the restored cluster")?;
     let contents = archive.contents_of(&source.backup)?;
     let site = Box::pin(start_restored(scene, second, &contents)).await?;
     Ok((contents, site))

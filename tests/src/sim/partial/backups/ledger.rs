@@ -22,7 +22,7 @@ pub(super) const EVENTS: &str = "events";
 pub(super) const COPIES: &str = "copies";
 /// A compacted topic.
 pub(super) const TABLE: &str = "table";
-/// A tiered topic whose runs expire within seconds.
+/// A tiered topic whose remote segments expire within seconds.
 pub(super) const BRIEF: &str = "brief";
 /// A topic without a backup.
 pub(super) const SCRATCH: &str = "scratch";

@@ -1,7 +1,7 @@
 //! Backups and restores: each consistent backup is a state that the cluster could have had (docs/decisions/tiered-storage.md).
 //!
 //! [Clients](clients) fill a [ledger], while [faults] strike three brokers and their store. The [audit] reads every backup from an
-//! [archive] of the store's objects. Each run ends with one of the [disasters], and with the [recovery] on new machines.
+//! [archive] of the store's objects. Each remote segment ends with one of the [disasters], and with the [recovery] on new machines.
 
 mod archive;
 mod audit;
@@ -79,7 +79,7 @@ const SETTINGS: &[&str] = &[
     "replica.lag.time.max.ms=4000",
 ];
 
-/// A run.
+/// A remote segment.
 struct Scene<'a> {
     /// The original cluster.
     stage: &'a mut Stage,
@@ -247,7 +247,7 @@ impl Scene<'_> {
             let checked = audit.check(world, &ledger.lock());
             checked.with_context(|| format!("cluster {}", world.bucket.user()))?;
         }
-        ensure!(!self.stage.world.history.has_broken(), "the run ends early");
+        ensure!(!self.stage.world.history.has_broken(), "the remote segment ends early");
         Ok(())
     }
 
@@ -276,7 +276,9 @@ impl Scene<'_> {
             return Ok(());
         }
         let states = Vec::from_iter(self.sites.iter().map(|it| (it.writes(), &it.audit.counts)));
-        bail!("the run waits in vain until {what}; the writes and the backups are {states:?}")
+        bail!(
+            "the remote segment waits in vain until {what}; the writes and the backups are {states:?}"
+        )
     }
 
     /// Waits until each cluster has taken records in all topics, and then a consistent backup.

@@ -7,7 +7,9 @@ use bytes::Bytes;
 use engine::partition::Offsets;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
-use storage::remote::{RemoteLog, Run, RunName, TAILS_PREFIX, TailDirectory, TailName};
+use storage::remote::{
+    RemoteLog, RemoteSegment, RemoteSegmentName, TAILS_PREFIX, TailDirectory, TailName,
+};
 
 use super::ledger::Ledger;
 use crate::sim::history::Mark;
@@ -21,7 +23,7 @@ pub(super) struct Audit {
     pub(super) ledger: Ledger,
     /// The leader epoch and the end of the remote log in the last image.
     last: (LeaderEpoch, Offset),
-    /// The keys of the runs whose records the ledger has.
+    /// The keys of the remote segments whose records the ledger has.
     read: BTreeSet<String>,
     /// The last epoch whose leader's log was compared with the ledger.
     compared: Option<LeaderEpoch>,
@@ -36,10 +38,10 @@ pub(super) struct Replica {
     pub(super) offsets: Offsets,
 }
 
-/// A run in the bucket.
+/// A remote segment in the bucket.
 struct Stored {
     key: String,
-    run: Run,
+    remote_segment: RemoteSegment,
     content: Bytes,
 }
 
@@ -55,12 +57,13 @@ impl Audit {
         let partition = image.topics().by_id(key.0).and_then(|topic| topic.partition(key.1));
         let epoch = partition.map(|partition| partition.leader_epoch);
         let mut stored = Vec::new();
-        for (key, content) in stage.world.bucket.objects(&RunName::prefix(key)) {
-            let name = RunName::parse(&key).with_context(|| format!("{key} is no run"))?;
-            stored.push(Stored { key, run: name.run, content });
+        for (key, content) in stage.world.bucket.objects(&RemoteSegmentName::prefix(key)) {
+            let name = RemoteSegmentName::parse(&key)
+                .with_context(|| format!("{key} is no remote segment"))?;
+            stored.push(Stored { key, remote_segment: name.remote_segment, content });
         }
         self.check_fencing(&remote, epoch)?;
-        self.check_runs(&remote, &stored)?;
+        self.check_remote_segments(&remote, &stored)?;
         let running = running_replicas(stage, &self.ledger);
         if let Some(leader) = running.iter().find(|it| it.leads.is_some() && it.leads == epoch) {
             self.check_leader(leader, &remote, &stored)?;
@@ -76,43 +79,50 @@ impl Audit {
         book.settle(self.ledger.kind)
     }
 
-    /// Checks that no span has grown after its leader was deposed.
+    /// Checks that no epoch range has grown after its leader was deposed.
     fn check_fencing(&mut self, remote: &RemoteLog, epoch: Option<LeaderEpoch>) -> Result<()> {
         let (known_epoch, known_end) = self.last;
-        let mut grown = remote.spans.iter().filter(|span| span.end > known_end);
-        let stale = grown.find(|span| span.id.epoch < known_epoch);
+        let mut grown =
+            remote.epoch_ranges.iter().filter(|epoch_range| epoch_range.end > known_end);
+        let stale = grown.find(|epoch_range| epoch_range.id.epoch < known_epoch);
         ensure!(stale.is_none(), "{stale:?} has grown in leader epoch {known_epoch}");
         self.last = (epoch.unwrap_or(known_epoch), remote.end());
         Ok(())
     }
 
     /// Checks that the bucket has the whole remote log, with the records that were acknowledged.
-    fn check_runs(&mut self, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
+    fn check_remote_segments(&mut self, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
         let mut covered = remote.start;
         // The keys of a partition ascend with their first offsets.
-        for Stored { key, run, content } in stored.iter().filter(|it| remote.contains(&it.run)) {
-            ensure!(run.first <= covered, "the bucket lacks offset {covered} of {remote:?}");
-            covered = covered.max(run.end);
+        for Stored { key, remote_segment, content } in
+            stored.iter().filter(|it| remote.contains(&it.remote_segment))
+        {
+            ensure!(
+                remote_segment.first <= covered,
+                "the bucket lacks offset {covered} of {remote:?}"
+            );
+            covered = covered.max(remote_segment.end);
             if self.read.insert(key.clone()) {
-                self.read_run(run, content).with_context(|| format!("the run {key} is wrong"))?;
+                self.read_remote_segment(remote_segment, content)
+                    .with_context(|| format!("the remote segment {key} is wrong"))?;
             }
         }
         ensure!(covered == remote.end(), "the bucket lacks offset {covered} of {remote:?}");
         Ok(())
     }
 
-    fn read_run(&self, run: &Run, content: &Bytes) -> Result<()> {
-        let length = usize::try_from(run.bytes)?;
+    fn read_remote_segment(&self, remote_segment: &RemoteSegment, content: &Bytes) -> Result<()> {
+        let length = usize::try_from(remote_segment.bytes)?;
         ensure!(length <= content.len(), "it has only {} bytes", content.len());
-        let mut next = run.first;
+        let mut next = remote_segment.first;
         for (offset, mark) in marks(content.slice(..length))? {
-            if offset >= run.first {
+            if offset >= remote_segment.first {
                 ensure!(offset == next, "it has offset {offset} in place of {next}");
                 self.ledger.book().note_uploaded(offset, mark)?;
                 next = offset.next();
             }
         }
-        ensure!(next == run.end, "it ends at {next}");
+        ensure!(next == remote_segment.end, "it ends at {next}");
         Ok(())
     }
 
@@ -122,8 +132,9 @@ impl Audit {
         ensure!(end >= remote.end(), "{leader:?} ends within {remote:?}");
         let is_whole = start == local_start || local_start <= remote.end();
         ensure!(is_whole, "{leader:?} has removed records beyond {remote:?}");
-        let mut own = stored.iter().filter(|it| Some(it.run.span.epoch) == leader.leads);
-        let early = own.find(|it| it.run.end > last_stable).map(|it| &it.key);
+        let mut own =
+            stored.iter().filter(|it| Some(it.remote_segment.epoch_range.epoch) == leader.leads);
+        let early = own.find(|it| it.remote_segment.end > last_stable).map(|it| &it.key);
         ensure!(early.is_none(), "{early:?} reaches beyond the last stable offset {last_stable}");
         Ok(())
     }

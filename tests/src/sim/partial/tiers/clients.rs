@@ -89,7 +89,7 @@ impl Client {
             if !self.send_some(producer, Some(&mut marks)).await {
                 return false;
             }
-            // A transaction must outlast segments and runs.
+            // A transaction must outlast segments and remote segments.
             sleep(Duration::from_millis(self.rng.random_range(0..1_500))).await;
         }
         if self.rng.random_ratio(1, 3) {

@@ -23,7 +23,7 @@ use crate::sim::world::PORT;
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The error of a wrong clock: more than the brokers tolerate, and far more than any retention.
 const CLOCK_ERROR_MS: i64 = 150_000;
-/// The number of records that only a cut-off leader takes. Its log then reaches beyond the first runs of its successor.
+/// The number of records that only a cut-off leader takes. Its log then reaches beyond the first remote segments of its successor.
 const STRAY_RECORDS: usize = 40;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.

@@ -76,7 +76,7 @@ pub(super) struct Book {
     /// The acknowledged records that the log must still have, and the times at which they were sent.
     acknowledged: BTreeMap<Offset, (Mark, Instant)>,
     pub(super) uncommitted: BTreeMap<Mark, Uncommitted>,
-    /// The records of all runs that have ever counted. Transaction markers have no mark.
+    /// The records of all remote segments that have ever counted. Transaction markers have no mark.
     uploaded: BTreeMap<Offset, Option<Mark>>,
     /// The records that the share group has received.
     pub(super) shared: BTreeSet<Mark>,
@@ -109,7 +109,7 @@ impl Book {
         Ok(())
     }
 
-    /// Notes a record of a run that counts.
+    /// Notes a record of a remote segment that counts.
     pub(super) fn note_uploaded(&mut self, offset: Offset, mark: Option<Mark>) -> Result<()> {
         self.compare(offset, mark)?;
         self.uploaded.insert(offset, mark);

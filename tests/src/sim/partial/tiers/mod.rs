@@ -18,7 +18,7 @@ use client::admin::{ConfigChange, Resource};
 use protocol::ids::Offset;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -160,7 +160,7 @@ impl<'a> Scene<'a> {
         for audit in &mut self.audits {
             audit.check(self.stage).with_context(|| audit.ledger.of.to_string())?;
         }
-        ensure!(!self.stage.world.history.has_broken(), "the run ends early");
+        ensure!(!self.stage.world.history.has_broken(), "the remote segment ends early");
         Ok(())
     }
 
@@ -190,7 +190,7 @@ impl<'a> Scene<'a> {
         }
         let describe = |it: &Ledger| format!("{}: {:?}", it.of, running_replicas(self.stage, it));
         let replicas = Vec::from_iter(self.ledgers().iter().map(describe));
-        bail!("the run waits in vain until {what}: {replicas:?}")
+        bail!("the remote segment waits in vain until {what}: {replicas:?}")
     }
 
     /// Waits until each topic has acknowledged some more records.
@@ -240,7 +240,7 @@ impl<'a> Scene<'a> {
         let keys = self.audits.iter().map(|audit| audit.ledger.key());
         keys.filter(|(id, _)| image.topics().by_id(*id).is_none()).any(|key| {
             image.remote().log(key).is_some()
-                || !world.bucket.objects(&RunName::prefix(key)).is_empty()
+                || !world.bucket.objects(&RemoteSegmentName::prefix(key)).is_empty()
                 || is_in_a_tail(world, key.0)
         })
     }

@@ -29,8 +29,10 @@ fn miss_an_offload(folder: &Folder) -> (Cluster, Log) {
     let log = Log::at(cluster.brokers[0].address());
     log.create("--replica-assignment 1:2 -c min.insync.replicas=1 -c remote.storage.enable=true");
     log.write(0..HISTORY);
-    wait::until("the runs", LIMIT, || (folder.runs().len() >= 14).then_some(()))
-        .expect("the topic is uploaded");
+    wait::until("the remote segments", LIMIT, || {
+        (folder.remote_segments().len() >= 14).then_some(())
+    })
+    .expect("the topic is uploaded");
     cluster.brokers[1].stop().expect("the follower stops");
     log.run("topic alter logs -c local.retention.ms=1h");
     log.await_offset(EARLIEST_LOCAL, HISTORY);
@@ -41,8 +43,8 @@ fn miss_an_offload(folder: &Folder) -> (Cluster, Log) {
 async fn a_replica_that_has_missed_an_offload_finds_and_repairs_damage_when_it_is_started() {
     let folder = Folder::create();
     let (mut cluster, log) = miss_an_offload(&folder);
-    let names = folder.run_names();
-    fs::remove_file(folder.root().join(names[2].key())).expect("the run is removed");
+    let names = folder.remote_segment_names();
+    fs::remove_file(folder.root().join(names[2].key())).expect("the remote segment is removed");
     overwrite(&folder.root().join(names[5].key()), 100, b"damage");
 
     cluster.brokers[1].restart().expect("the follower starts");
@@ -56,21 +58,22 @@ async fn a_replica_that_has_missed_an_offload_keeps_its_records_for_a_new_bucket
     let folder = Folder::create();
     let (mut cluster, log) = miss_an_offload(&folder);
     // The follower may not know that the last batch is committed.
-    let last_run = *folder.run_names().last().expect("a run");
-    let saved = fs::read(folder.root().join(last_run.key())).expect("the run");
+    let last_remote_segment = *folder.remote_segment_names().last().expect("a remote segment");
+    let saved =
+        fs::read(folder.root().join(last_remote_segment.key())).expect("the remote segment");
     fs::rename(folder.root(), folder.root().with_file_name("lost")).expect("the bucket is lost");
     fs::create_dir(folder.root()).expect("a new bucket");
 
     cluster.brokers[1].restart().expect("the follower starts");
     assert!(log.await_advice("object store of broker 1").contains("cluster backups init"));
     succeeds_in_time(&cluster, &["cluster", "backups", "init", "-y"]);
-    let path = folder.root().join(last_run.key());
+    let path = folder.root().join(last_remote_segment.key());
     fs::create_dir_all(path.parent().expect("a prefix")).expect("its directory");
-    fs::write(path, saved).expect("the run is put back");
+    fs::write(path, saved).expect("the remote segment is put back");
     until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
-    for offset in [0, last_run.run.first.get() - 1] {
+    for offset in [0, last_remote_segment.remote_segment.first.get() - 1] {
         let is_served = || log.fetch(offset).0.is_none().then_some(());
-        wait::until("a repaired run", LIMIT, is_served).expect("it is served");
+        wait::until("a repaired remote segment", LIMIT, is_served).expect("it is served");
     }
     log.assert_has(0..HISTORY).await;
 }

@@ -126,12 +126,12 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     let old = Tiered::start(&folder);
     old.log.create("-p 1");
     old.log.write(0..END);
-    let has_runs = || {
+    let has_remote_segments = || {
         let topic: Value =
             serde_json::from_str(&old.log.run("topic describe logs -o json")).ok()?;
         (topic[0]["store"][0]["remote_end_offset"].as_i64() > Some(0)).then_some(())
     };
-    wait::until_slowly("the runs", LIMIT, has_runs).expect("they count");
+    wait::until_slowly("the remote segments", LIMIT, has_remote_segments).expect("they count");
     old.lose();
     let mut new = Tiered::start_with(&folder, |properties| {
         restore(properties.set("log.cleaner.backoff.ms", "100"), "");

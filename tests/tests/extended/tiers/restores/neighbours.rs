@@ -7,7 +7,7 @@ use sapwood_tests::process::{run_sapwood, wait};
 
 use super::{assert_unchanged, files};
 use crate::tiers::log::Log;
-use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_runs};
+use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 #[tokio::test]
 async fn a_rehearsal_changes_no_byte_of_the_store() {
@@ -61,19 +61,19 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
     let mut old = Tiered::with_tail(&folder);
     old.await_backup();
     old.broker.kill();
-    let runs = folder.runs();
+    let remote_segments = folder.remote_segments();
     let (new, _) = Tiered::restored(&folder, "");
     old.broker.restart().expect("the old broker returns");
 
-    // After the second trim, neither cluster needs the first runs. But neither can know that.
-    let start = runs[8].first.get();
+    // After the second trim, neither cluster needs the first remote segments. But neither can know that.
+    let start = remote_segments[8].first.get();
     for (trimming, other, others_start) in [(&old, &new, 0), (&new, &old, start)] {
         trimming.log.await_offset(LATEST, END);
         trimming.log.run(&format!("topic trim logs -o {start} -y"));
         trimming.await_backup();
         trimming.await_sweeps();
         assert!(trimming.metric("foreign_backups") > 0);
-        assert_eq!(folder.runs(), runs);
+        assert_eq!(folder.remote_segments(), remote_segments);
         other.log.assert_has(others_start..END).await;
     }
 
@@ -84,7 +84,7 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
     let question = run_sapwood(&new.bootstrap(), "cluster backups discard").expect_err("it asks");
     assert!(format!("{question:?}").contains("The newest is "), "{question:?}");
     new.log.run("cluster backups discard -y");
-    await_runs(&folder, &runs[8..]);
+    await_remote_segments(&folder, &remote_segments[8..]);
     new.log.assert_has(start..END).await;
 }
 

@@ -83,7 +83,7 @@ fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
 async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_their_records() {
     let folder = Folder::create();
     Tiered::with_tail(&folder).lose();
-    let runs = folder.runs();
+    let remote_segments = folder.remote_segments();
     let stranger = Tiered::beside(&folder);
     let advice = stranger.log.await_advice("foreign backups");
     assert!(advice.contains("sapwood server restore") && !advice.contains("claim"), "{advice}");
@@ -99,10 +99,14 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
         let Ok(content) = fs::read(folder.root().join(name.key())) else { continue };
         tails.extend(Backup::decode(&content).expect("a backup").tails);
     }
-    let bytes = runs.iter().map(|run| run.bytes).chain(tails.iter().map(|tail| tail.bytes)).sum();
+    let bytes = remote_segments
+        .iter()
+        .map(|remote_segment| remote_segment.bytes)
+        .chain(tails.iter().map(|tail| tail.bytes))
+        .sum();
     assert!(loss.contains(&format!("\n{} of \"logs\"", size(bytes))), "{loss}");
     stranger.await_sweeps();
-    assert_eq!(folder.runs(), runs);
+    assert_eq!(folder.remote_segments(), remote_segments);
 }
 
 #[tokio::test]

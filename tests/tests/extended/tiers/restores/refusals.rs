@@ -70,15 +70,16 @@ async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
 async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
     let folder = Folder::create();
     Tiered::with_tail(&folder).lose();
-    let run = folder.run_names()[2];
-    fs::remove_file(folder.root().join(run.key())).expect("the run is removed");
+    let remote_segment = folder.remote_segment_names()[2];
+    fs::remove_file(folder.root().join(remote_segment.key()))
+        .expect("the remote segment is removed");
     fs::remove_dir_all(folder.root().join("tails")).expect("the tails are removed");
 
     let backup = format!("--backup={}", folder.backups().last().expect("a backup").key());
     let new = Tiered::start_with(&folder, |properties| {
         let refusal = try_restore(properties, &backup);
         assert!(refusal.code == Some(1) && refusal.err.contains("--accept-loss"), "{refusal:?}");
-        for name in ["tails/", "logs-0", &run.run.first.to_string()] {
+        for name in ["tails/", "logs-0", &remote_segment.remote_segment.first.to_string()] {
             assert!(refusal.out.contains(name), "{name}: {refusal:?}");
         }
         assert!(!properties.log_dir().exists());
@@ -86,10 +87,10 @@ async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
         let done = restore(properties, &format!("{backup} --accept-loss"));
         assert_eq!(done["restored"], true);
         assert_eq!(done["notes"], plan["notes"]);
-        let trim = format!("sapwood topic trim logs -p 0 -o {}", run.run.end);
+        let trim = format!("sapwood topic trim logs -p 0 -o {}", remote_segment.remote_segment.end);
         assert!(done["notes"].to_string().contains(&trim), "{done}");
     });
-    let (log, start) = (&new.log, run.run.end.get());
+    let (log, start) = (&new.log, remote_segment.remote_segment.end.get());
     log.await_offset(LATEST, HISTORY);
     log.run(&format!("topic trim logs -o {start} -y"));
     log.write(HISTORY..END);

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::machine::Instant;
-use engine::metadata::SpanRange;
+use engine::metadata::RemoteOffsetRange;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use platform::{Store, StoreError, StoreErrorKind};
-use storage::remote::{RunIndex, RunName};
+use storage::remote::{RemoteSegmentIndex, RemoteSegmentName};
 use tokio::time::sleep;
 
+use super::chunk::{CachedChunk, Extent};
 use super::lookup::{Content, Key, Slot};
-use super::piece::{Extent, Piece};
 use super::{Cache, State};
 use crate::logs::Partitions;
 use crate::logs::remote::Remote;
@@ -28,33 +28,34 @@ const OVERHEAD_BYTES: usize = 16 << 10;
 /// A request for an item.
 #[derive(Clone, Debug)]
 pub(super) enum Load {
-    Index(RunName),
-    Piece(RunName, Arc<RunIndex>, Extent),
-    /// A small run as one piece, with its index.
-    Whole(RunName),
+    Index(RemoteSegmentName),
+    CachedChunk(RemoteSegmentName, Arc<RemoteSegmentIndex>, Extent),
+    /// A small remote segment as one chunk, with its index.
+    Whole(RemoteSegmentName),
 }
 
 impl Load {
-    pub(super) fn name(&self) -> &RunName {
-        let (Self::Index(name) | Self::Piece(name, ..) | Self::Whole(name)) = self;
+    pub(super) fn name(&self) -> &RemoteSegmentName {
+        let (Self::Index(name) | Self::CachedChunk(name, ..) | Self::Whole(name)) = self;
         name
     }
 
     pub(super) fn extent(&self) -> Option<Extent> {
         match self {
             Self::Index(_) => None,
-            Self::Piece(_, _, extent) => Some(extent.clone()),
-            Self::Whole(name) => Some(Extent::whole(&name.run)),
+            Self::CachedChunk(_, _, extent) => Some(extent.clone()),
+            Self::Whole(name) => Some(Extent::whole(&name.remote_segment)),
         }
     }
 
-    /// Returns the bytes to ask for. An index is longer only if its run has hundreds of aborted transactions.
+    /// Returns the bytes to ask for. An index is longer only if its remote segment has hundreds of aborted transactions.
     pub(super) fn range(&self) -> Range<u64> {
-        let bytes = self.name().run.bytes;
-        let index_end = bytes + RunIndex::bytes_max(self.name()).min((16 << 10) + bytes / 1_024);
+        let bytes = self.name().remote_segment.bytes;
+        let index_end =
+            bytes + RemoteSegmentIndex::bytes_max(self.name()).min((16 << 10) + bytes / 1_024);
         match self {
             Self::Index(_) => bytes..index_end,
-            Self::Piece(_, _, extent) => extent.positions.clone(),
+            Self::CachedChunk(_, _, extent) => extent.positions.clone(),
             Self::Whole(_) => 0..index_end,
         }
     }
@@ -67,24 +68,28 @@ impl Load {
     /// Checks the response. Returns the item and its memory, or a description of the damage.
     pub(super) fn decode(&self, mut bytes: Bytes) -> Result<(Content, usize), String> {
         let name = self.name();
-        let index_in = |bytes: &[u8]| RunIndex::decode(name, bytes).map_err(|it| it.to_string());
-        let (piece, index_bytes) = match self {
+        let index_in =
+            |bytes: &[u8]| RemoteSegmentIndex::decode(name, bytes).map_err(|it| it.to_string());
+        let (chunk, index_bytes) = match self {
             Self::Index(_) => {
                 let index = index_in(&bytes)?;
                 let memory = index.memory_bytes();
                 return Ok((Content::Index(Arc::new(index)), memory));
             }
-            Self::Piece(_, index, extent) => {
-                (Piece::verify(bytes, (&name.run, index.as_ref()), extent)?, 0)
+            Self::CachedChunk(_, index, extent) => {
+                (CachedChunk::verify(bytes, (&name.remote_segment, index.as_ref()), extent)?, 0)
             }
             Self::Whole(_) => {
-                let batches = bytes.split_to(bytes.len().min(name.run.bytes as usize));
-                let (index, extent) = (index_in(&bytes)?, Extent::whole(&name.run));
-                (Piece::verify(batches, (&name.run, &index), &extent)?, bytes.len())
+                let batches = bytes.split_to(bytes.len().min(name.remote_segment.bytes as usize));
+                let (index, extent) = (index_in(&bytes)?, Extent::whole(&name.remote_segment));
+                (
+                    CachedChunk::verify(batches, (&name.remote_segment, &index), &extent)?,
+                    bytes.len(),
+                )
             }
         };
-        let memory = piece.memory_bytes() + index_bytes;
-        Ok((Content::Piece(Arc::new(piece)), memory))
+        let memory = chunk.memory_bytes() + index_bytes;
+        Ok((Content::CachedChunk(Arc::new(chunk)), memory))
     }
 }
 
@@ -134,7 +139,7 @@ async fn complete(partitions: &Partitions, remote: &Remote, key: Key, load: Load
     };
     if let Some(Err(problem)) = &decoded {
         cache.note_missing(&name.key(), problem);
-        remote.uploads.note_damage(SpanRange::of_run(&name));
+        remote.uploads.note_damage(RemoteOffsetRange::of_remote_segment(&name));
     }
     let now = cache.clock.instant();
     let (content, bytes) = decoded.and_then(Result::ok).unwrap_or((Content::Failed(now), 0));
@@ -155,9 +160,11 @@ impl Cache {
 
     async fn get(&self, load: &Load) -> Result<Bytes, StoreError> {
         let (name, Range { start, end }) = (load.name(), load.range());
-        let (key, end_max) = (name.key(), name.run.bytes + RunIndex::bytes_max(name));
+        let (key, end_max) =
+            (name.key(), name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name));
         let bytes = self.bucket.get(&key, start..end).await?;
-        let may_be_cut = end > name.run.bytes && end < end_max && bytes.len() as u64 == end - start;
+        let may_be_cut =
+            end > name.remote_segment.bytes && end < end_max && bytes.len() as u64 == end - start;
         if !may_be_cut {
             return Ok(bytes);
         }

@@ -1,6 +1,6 @@
 //! A lookup: finds the items of the cache that a read needs, and asks for those that are absent.
 //!
-//! A piece of a large run can be located only with the run's index. Once it is loaded, it needs that no more. Pieces have different
+//! A chunk of a large remote segment can be located only with the remote segment's index. Once it is loaded, it needs that no more. Chunks have different
 //! sizes, but never overlap.
 
 use std::sync::Arc;
@@ -10,11 +10,11 @@ use engine::partition::RemotePlan;
 use futures::channel::oneshot::Sender;
 use protocol::ErrorCode;
 use protocol::ids::Offset;
-use storage::remote::{RunIndex, RunName, SpanId};
+use storage::remote::{EpochRangeId, RemoteSegmentIndex, RemoteSegmentName};
 
+use super::chunk::{CachedChunk, Extent};
 use super::inventory::{Claim, Inventory};
 use super::loader::Load;
-use super::piece::{Extent, Piece};
 use super::streams::Window;
 use super::{Arrival, NotRead};
 use crate::logs::hosted;
@@ -28,12 +28,12 @@ pub(super) struct Lookup<'a> {
     pub(super) now: Instant,
 }
 
-/// Identifies the index of a run, or one of its pieces.
+/// Identifies the index of a remote segment, or one of its chunks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
-    run: (hosted::Key, SpanId, Offset),
-    /// The first offset of a piece.
-    piece: Option<Offset>,
+    remote_segment: (hosted::Key, EpochRangeId, Offset),
+    /// The first offset of a chunk.
+    chunk: Option<Offset>,
 }
 
 /// An item of the cache.
@@ -52,111 +52,125 @@ pub(super) enum Content {
         arrival: Arrival,
         _sender: Sender<()>,
     },
-    Index(Arc<RunIndex>),
-    Piece(Arc<Piece>),
+    Index(Arc<RemoteSegmentIndex>),
+    CachedChunk(Arc<CachedChunk>),
     /// The load has failed at this time. Readers get an error for a moment, so that they do not flood the store.
     Failed(Instant),
 }
 
 impl Key {
-    fn new(name: &RunName, piece: Option<Offset>) -> Self {
-        Self { run: (name.partition, name.run.span, name.run.first), piece }
+    fn new(name: &RemoteSegmentName, chunk: Option<Offset>) -> Self {
+        Self {
+            remote_segment: (
+                name.partition,
+                name.remote_segment.epoch_range,
+                name.remote_segment.first,
+            ),
+            chunk,
+        }
     }
 }
 
 impl Lookup<'_> {
-    /// Returns the piece with the first batch that ends after `from`.
-    pub(super) fn piece(
+    /// Returns the chunk with the first batch that ends after `from`.
+    pub(super) fn chunk(
         &mut self,
-        name: &RunName,
+        name: &RemoteSegmentName,
         from: Offset,
-    ) -> Result<(Key, Arc<Piece>), NotRead> {
+    ) -> Result<(Key, Arc<CachedChunk>), NotRead> {
         let mut at = from;
         loop {
             let key = self.locate(name, at, Claim::Awaited);
-            let Some(Slot { extent: Some(extent), content: Content::Piece(piece) }) =
+            let Some(Slot { extent: Some(extent), content: Content::CachedChunk(chunk) }) =
                 self.inventory.get(key)
             else {
                 return Err(self.wait_for(key));
             };
-            // The offset may lie in a gap after the last batch. The last piece of a run has no such gap.
-            let piece = Arc::clone(piece);
+            // The offset may lie in a gap after the last batch. The last chunk of a remote segment has no such gap.
+            let chunk = Arc::clone(chunk);
             at = extent.offsets.end;
             self.claim(key, Claim::Read);
-            if piece.end() > from {
-                return Ok((key, piece));
+            if chunk.end() > from {
+                return Ok((key, chunk));
             }
         }
     }
 
-    /// Returns the index of a run.
-    pub(super) fn index(&mut self, name: &RunName) -> Result<Arc<RunIndex>, NotRead> {
+    /// Returns the index of a remote segment.
+    pub(super) fn index(
+        &mut self,
+        name: &RemoteSegmentName,
+    ) -> Result<Arc<RemoteSegmentIndex>, NotRead> {
         self.take_index(name, Claim::Awaited).ok_or_else(|| self.wait_for(Key::new(name, None)))
     }
 
-    /// Asks for the pieces after the one that a plan reads, as far as the window allows.
+    /// Asks for the chunks after the one that a plan reads, as far as the window allows.
     pub(super) fn read_ahead(&mut self, plan: &RemotePlan) {
-        let Window { piece_bytes, ahead_bytes } = self.window;
-        let (mut pieces, mut bytes) = (0, 0);
-        'runs: for name in plan.names() {
-            let mut at = plan.from.max(name.run.first);
-            while at < name.run.end.min(plan.limits.up_to) {
-                let fits = bytes + piece_bytes.min(name.run.bytes) <= ahead_bytes;
-                if pieces > RemotePlan::AHEAD_MAX || (pieces > 0 && !fits) {
-                    break 'runs;
+        let Window { chunk_bytes, ahead_bytes } = self.window;
+        let (mut chunks, mut bytes) = (0, 0);
+        'remote_segments: for name in plan.names() {
+            let mut at = plan.from.max(name.remote_segment.first);
+            while at < name.remote_segment.end.min(plan.limits.up_to) {
+                let fits = bytes + chunk_bytes.min(name.remote_segment.bytes) <= ahead_bytes;
+                if chunks > RemotePlan::AHEAD_MAX || (chunks > 0 && !fits) {
+                    break 'remote_segments;
                 }
                 let key = self.locate(&name, at, Claim::Ahead);
                 self.claim(key, Claim::Ahead);
                 let Some(Slot { extent: Some(extent), .. }) = self.inventory.get(key) else {
-                    break 'runs;
+                    break 'remote_segments;
                 };
-                bytes += if pieces > 0 { extent.bytes() } else { 0 };
-                pieces += 1;
+                bytes += if chunks > 0 { extent.bytes() } else { 0 };
+                chunks += 1;
                 at = extent.offsets.end;
             }
         }
-        // Indexes are loaded further ahead, or each run would hold up the pieces for the time of a request.
-        let mut distance = piece_bytes;
+        // Indexes are loaded further ahead, or each remote segment would hold up the chunks for the time of a request.
+        let mut distance = chunk_bytes;
         for name in plan.names().skip(1) {
-            if distance > 2 * ahead_bytes.min(RemotePlan::AHEAD_MAX as u64 * piece_bytes) {
+            if distance > 2 * ahead_bytes.min(RemotePlan::AHEAD_MAX as u64 * chunk_bytes) {
                 break;
             }
-            if name.run.bytes > piece_bytes && !self.has_whole(&name) {
+            if name.remote_segment.bytes > chunk_bytes && !self.has_whole(&name) {
                 self.take_index(&name, Claim::Ahead);
             }
-            distance += name.run.bytes;
+            distance += name.remote_segment.bytes;
         }
     }
 
-    /// Returns the key of the piece with an offset, or of the index if that is needed first. Asks for the item if it is absent.
-    fn locate(&mut self, name: &RunName, at: Offset, claim: Claim) -> Key {
+    /// Returns the key of the chunk with an offset, or of the index if that is needed first. Asks for the item if it is absent.
+    fn locate(&mut self, name: &RemoteSegmentName, at: Offset, claim: Claim) -> Key {
         let [index_key, here, last] =
-            [None, Some(at), Some(name.run.end)].map(|it| Key::new(name, it));
+            [None, Some(at), Some(name.remote_segment.end)].map(|it| Key::new(name, it));
         let before = self.inventory.range(index_key..=here).next_back();
         let before = before.map(|(key, slot)| (key, slot.extent.as_ref().map(|it| it.offsets.end)));
         let after = self.inventory.range(here..=last).next();
         let limit = after.and_then(|(_, slot)| Some(slot.extent.as_ref()?.positions.start));
         match before {
             Some((key, Some(end))) if at < end => return key,
-            None if limit.is_none() && name.run.bytes <= self.window.piece_bytes => {
+            None if limit.is_none() && name.remote_segment.bytes <= self.window.chunk_bytes => {
                 return self.request(Load::Whole(*name), claim);
             }
             _ => {}
         }
         let Some(index) = self.take_index(name, claim) else { return index_key };
-        let mut positions = index.range(at, self.window.piece_bytes);
+        let mut positions = index.range(at, self.window.chunk_bytes);
         positions.end = positions.end.min(limit.unwrap_or(u64::MAX));
-        let extent = Extent::between(&name.run, &index, positions);
-        self.request(Load::Piece(*name, index, extent), claim)
+        let extent = Extent::between(&name.remote_segment, &index, positions);
+        self.request(Load::CachedChunk(*name, index, extent), claim)
     }
 
-    fn has_whole(&self, name: &RunName) -> bool {
-        let first = self.inventory.get(Key::new(name, Some(name.run.first)));
-        first.is_some_and(|slot| slot.extent == Some(Extent::whole(&name.run)))
+    fn has_whole(&self, name: &RemoteSegmentName) -> bool {
+        let first = self.inventory.get(Key::new(name, Some(name.remote_segment.first)));
+        first.is_some_and(|slot| slot.extent == Some(Extent::whole(&name.remote_segment)))
     }
 
-    /// Returns the index of a run if it is loaded, and otherwise asks for it.
-    fn take_index(&mut self, name: &RunName, claim: Claim) -> Option<Arc<RunIndex>> {
+    /// Returns the index of a remote segment if it is loaded, and otherwise asks for it.
+    fn take_index(
+        &mut self,
+        name: &RemoteSegmentName,
+        claim: Claim,
+    ) -> Option<Arc<RemoteSegmentIndex>> {
         let key = Key::new(name, None);
         match self.inventory.get(key).map(|slot| &slot.content) {
             Some(Content::Index(index)) => {
@@ -209,14 +223,14 @@ mod tests {
     use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
     use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId};
     use storage::log::ReadLimits;
-    use storage::remote::Run;
+    use storage::remote::RemoteSegment;
 
     use super::super::inventory::Limits;
     use super::*;
 
-    /// One run with batches of 10 KB, and the cache of its reader.
+    /// One remote segment with batches of 10 KB, and the cache of its reader.
     struct Reader {
-        name: RunName,
+        name: RemoteSegmentName,
         object: Bytes,
         inventory: Inventory<Key, Slot>,
         requests: usize,
@@ -231,16 +245,19 @@ mod tests {
             };
             let batches: Vec<RecordBatch> = offsets.iter().map(batch).collect();
             let mut object = Vec::from_iter(batches.iter().flat_map(|it| it.bytes().to_vec()));
-            let run = Run {
-                span: SpanId { epoch: LeaderEpoch(0), number: 0 },
+            let remote_segment = RemoteSegment {
+                epoch_range: EpochRangeId { epoch: LeaderEpoch(0), number: 0 },
                 first: Offset::ZERO,
                 end: Offset(offsets[offsets.len() - 1] + 1),
                 last_epoch: LeaderEpoch(0),
                 youngest: TimestampMs(0),
                 bytes: object.len() as u64,
             };
-            let name = RunName { partition: (TopicId::ZERO, PartitionIndex(0)), run };
-            object.extend_from_slice(&RunIndex::build(&name, &batches, Vec::new()).encode());
+            let name =
+                RemoteSegmentName { partition: (TopicId::ZERO, PartitionIndex(0)), remote_segment };
+            object.extend_from_slice(
+                &RemoteSegmentIndex::build(&name, &batches, Vec::new()).encode(),
+            );
             Self { name, object: object.into(), inventory: Inventory::default(), requests: 0 }
         }
 
@@ -248,7 +265,7 @@ mod tests {
         fn read(&mut self, from: i64, up_to: i64, window: Window) -> Result<Vec<i64>, ErrorCode> {
             let plan = RemotePlan {
                 partition: self.name.partition,
-                runs: vec![self.name.run],
+                remote_segments: vec![self.name.remote_segment],
                 is_listed: true,
                 from: Offset(from),
                 limits: ReadLimits { max_bytes: 35_000, up_to: Offset(up_to), at_least_one: true },
@@ -257,12 +274,12 @@ mod tests {
             let (tenant, now) = (&Tenant::Principal("ada".into()), Instant::default());
             loop {
                 let mut lookup = Lookup { inventory: &mut self.inventory, tenant, window, now };
-                let found = lookup.piece(&self.name, plan.from);
+                let found = lookup.chunk(&self.name, plan.from);
                 lookup.read_ahead(&plan);
                 self.load();
                 match found {
-                    Ok((_, piece)) => {
-                        let batches = piece.copy(&plan).batches;
+                    Ok((_, chunk)) => {
+                        let batches = chunk.copy(&plan).batches;
                         return Ok(batches
                             .iter()
                             .map(|it| it.header().base_offset.get())
@@ -292,11 +309,11 @@ mod tests {
         }
     }
 
-    const SMALL: Window = Window { piece_bytes: 64 << 10, ahead_bytes: 0 };
-    const LARGE: Window = Window { piece_bytes: 8 << 20, ahead_bytes: 0 };
+    const SMALL: Window = Window { chunk_bytes: 64 << 10, ahead_bytes: 0 };
+    const LARGE: Window = Window { chunk_bytes: 8 << 20, ahead_bytes: 0 };
 
     #[test]
-    fn a_reader_gets_each_batch_once_across_gaps_and_pieces_of_any_size() {
+    fn a_reader_gets_each_batch_once_across_gaps_and_chunks_of_any_size() {
         let offsets = Vec::from_iter((0..100).map(|it| 3 * it + 2));
         let mut reader = Reader::new(&offsets);
         assert_eq!(reader.read(150, 300, SMALL).expect("it is intact")[0], 152);
@@ -319,10 +336,10 @@ mod tests {
     }
 
     #[test]
-    fn read_ahead_ends_after_eight_pieces() {
+    fn read_ahead_ends_after_eight_chunks() {
         let mut reader = Reader::new(&Vec::from_iter(0..300));
         reader.read(0, 300, Window { ahead_bytes: 1 << 30, ..SMALL }).expect("it is intact");
-        assert_eq!(reader.requests, 10, "the index, the piece and eight more");
+        assert_eq!(reader.requests, 10, "the index, the chunk and eight more");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Streams: the places at which tenants read the history of partitions.
 //!
-//! A stream earns larger pieces and read-ahead with the bytes that it takes in sequence, so a reader that jumps around causes
+//! A stream earns larger chunks and read-ahead with the bytes that it takes in sequence, so a reader that jumps around causes
 //! little more traffic than it receives. The streams of a tenant divide its share of the cache, so that they do not evict each other.
 
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ use protocol::ids::Offset;
 use crate::logs::hosted::Key;
 use crate::scheduling::Tenant;
 
-/// The bounds for the size of a piece.
-const PIECE_BYTES_MIN: usize = 64 << 10;
-const PIECE_BYTES_MAX: usize = 8 << 20;
-/// The bounds for the first piece of a stream. Within them, it is as large as the read.
+/// The bounds for the size of a chunk.
+const CHUNK_BYTES_MIN: usize = 64 << 10;
+const CHUNK_BYTES_MAX: usize = 8 << 20;
+/// The bounds for the first chunk of a stream. Within them, it is as large as the read.
 const FIRST_BYTES_MIN: usize = 256 << 10;
 const FIRST_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of streams of a tenant. Further readers get no read-ahead.
@@ -53,8 +53,8 @@ pub(super) struct Pace {
 /// The amounts that a stream may load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Window {
-    pub(super) piece_bytes: u64,
-    /// The bytes after its current piece.
+    pub(super) chunk_bytes: u64,
+    /// The bytes after its current chunk.
     pub(super) ahead_bytes: u64,
 }
 
@@ -119,13 +119,13 @@ fn take(streams: &mut ByPlace, of: Key, from: Offset) -> Option<(Offset, Stream)
 impl Pace {
     /// Returns the window for a read of `wanted` bytes, by a tenant that may hold `share` bytes.
     pub(super) fn window(self, share: usize, wanted: usize) -> Window {
-        // A quarter is left for indexes, and for pieces that end with a large batch.
+        // A quarter is left for indexes, and for chunks that end with a large batch.
         let room = (share - share / 4) / self.streams;
         let first = wanted.clamp(FIRST_BYTES_MIN, FIRST_BYTES_MAX);
-        let piece = self.earned.saturating_mul(2).max(first).min(room / 3);
-        let piece = piece.clamp(PIECE_BYTES_MIN, PIECE_BYTES_MAX);
-        let ahead = self.earned.saturating_mul(4).min(room.saturating_sub(piece));
-        Window { piece_bytes: piece as u64, ahead_bytes: ahead as u64 }
+        let chunk = self.earned.saturating_mul(2).max(first).min(room / 3);
+        let chunk = chunk.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
+        let ahead = self.earned.saturating_mul(4).min(room.saturating_sub(chunk));
+        Window { chunk_bytes: chunk as u64, ahead_bytes: ahead as u64 }
     }
 }
 
@@ -148,15 +148,15 @@ mod tests {
     }
 
     #[test]
-    fn sequential_readers_of_one_partition_each_earn_eight_full_pieces() {
+    fn sequential_readers_of_one_partition_each_earn_eight_full_chunks() {
         let mut streams = Streams::default();
         let mut step =
             |at: i64| [0, 9_000].map(|from| read(&mut streams, "ada", 0, from + 10 * at));
-        assert_eq!(step(0), [Window { piece_bytes: 1 << 20, ahead_bytes: 0 }; 2]);
+        assert_eq!(step(0), [Window { chunk_bytes: 1 << 20, ahead_bytes: 0 }; 2]);
         for at in 1..16 {
             step(at);
         }
-        assert_eq!(step(16), [Window { piece_bytes: 8 << 20, ahead_bytes: 64 << 20 }; 2]);
+        assert_eq!(step(16), [Window { chunk_bytes: 8 << 20, ahead_bytes: 64 << 20 }; 2]);
     }
 
     #[test]
@@ -177,8 +177,8 @@ mod tests {
             |from| Vec::from_iter((0..200).map(|it| read(&mut streams, "ada", it, from)));
         round(0);
         let windows = round(10);
-        assert!(windows.iter().all(|it| it.ahead_bytes >= 2 * it.piece_bytes));
-        let total: u64 = windows.iter().map(|it| it.piece_bytes + it.ahead_bytes).sum();
+        assert!(windows.iter().all(|it| it.ahead_bytes >= 2 * it.chunk_bytes));
+        let total: u64 = windows.iter().map(|it| it.chunk_bytes + it.ahead_bytes).sum();
         assert!(total <= SHARE as u64);
     }
 }

@@ -18,9 +18,9 @@ use crate::logs::remote::upload::is_uploaded;
 pub(crate) struct LogCut {
     /// Its entry in a backup, still without a series.
     pub(super) log: LogBackup,
-    /// Its records after the runs, if it has any.
+    /// Its records after the remote segments, if it has any.
     pub(super) tail: Option<(Arc<HostedPartition>, Excerpt)>,
-    /// No run can pass this offset.
+    /// No remote segment can pass this offset.
     pub(super) last_stable: Offset,
     held: Vec<ProducerId>,
 }
@@ -63,7 +63,7 @@ impl Partitions {
             return None;
         }
         let partition = hosted.lock_briefly().ok()?;
-        // The image is read under the lock, so that it has the runs of all offloaded records.
+        // The image is read under the lock, so that it has the remote segments of all offloaded records.
         let (image, key, offsets) = (self.image(), hosted.key(), partition.offsets());
         let leader_epoch = current_epoch(&image, hosted, &partition)?;
         let remote = image.remote().log(key).filter(|it| !partition.diverges_from(it));
@@ -75,8 +75,12 @@ impl Partitions {
         let end = offsets.end;
         let last_stable = offsets.last_stable;
         if !is_backed_up {
-            let log =
-                LogBackup::of_runs((key, leader_epoch), Some(&remote), end, Coverage::Excluded);
+            let log = LogBackup::of_remote_segments(
+                (key, leader_epoch),
+                Some(&remote),
+                end,
+                Coverage::Excluded,
+            );
             return Some(LogCut { log, tail: None, last_stable, held: Vec::new() });
         }
         if partition.log().suspect_from().is_some() {

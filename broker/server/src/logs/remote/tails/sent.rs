@@ -25,7 +25,7 @@ impl Sent {
         Self { number, origin, first, end: first, ahead: BTreeMap::new() }
     }
 
-    /// Returns whether it can supply a log from `tail_start` on. Once the runs have overtaken it, it would have a gap.
+    /// Returns whether it can supply a log from `tail_start` on. Once the remote segments have overtaken it, it would have a gap.
     pub(super) fn continues(&self, origin: Origin, tail_start: Offset) -> bool {
         self.origin == origin && (self.first..=self.end).contains(&tail_start)
     }

@@ -12,12 +12,12 @@ use storage::remote::TailSlice;
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
-use crate::logs::remote::upload::check_piece;
+use crate::logs::remote::upload::check_chunk;
 
-/// The number of runs that each partition may fill with unsent batches.
-const OWN_RUNS: u64 = 2;
+/// The number of remote segments that each partition may fill with unsent batches.
+const OWN_REMOTE_SEGMENTS: u64 = 2;
 
-/// The size of the unsent batches beyond those runs, for all partitions together.
+/// The size of the unsent batches beyond those remote segments, for all partitions together.
 const SHARED_BYTES: u64 = 1 << 30;
 
 /// The batches of a cut that are still to be read.
@@ -54,7 +54,7 @@ impl Unsent {
         self.excerpt.bytes_left()
     }
 
-    /// Estimates the part of that size which runs can take. The rest waits for an open transaction, and only tails can have it.
+    /// Estimates the part of that size which remote segments can take. The rest waits for an open transaction, and only tails can have it.
     pub(super) fn stable_bytes(&self) -> u64 {
         part_before(self.last_stable, &self.offsets, self.bytes())
     }
@@ -71,8 +71,8 @@ impl Unsent {
         max_bytes: u64,
     ) -> Option<(TailSlice, Bytes)> {
         let read = self.excerpt.read(max_bytes);
-        let (first, piece) = (self.offsets.start, self.accept(partitions, read)?);
-        let batches = check_piece(partitions, &self.hosted, first, &piece)?;
+        let (first, chunk) = (self.offsets.start, self.accept(partitions, read)?);
+        let batches = check_chunk(partitions, &self.hosted, first, &chunk)?;
         let end = match batches.last().map(|batch| batch.header().next_offset()) {
             // No checksum covers the offsets.
             Some(end) if end <= first || end > self.offsets.end => {
@@ -83,8 +83,8 @@ impl Unsent {
             _ => self.offsets.end,
         };
         self.offsets.start = end;
-        let (partition, series, bytes) = (self.hosted.key(), self.series, piece.len() as u64);
-        Some((TailSlice { partition, series, first, end, position: 0, bytes }, piece))
+        let (partition, series, bytes) = (self.hosted.key(), self.series, chunk.len() as u64);
+        Some((TailSlice { partition, series, first, end, position: 0, bytes }, chunk))
     }
 
     /// Returns the result of a read that has ended. A failure alerts the scrubber.
@@ -107,12 +107,16 @@ fn part_before(offset: Offset, all: &Range<Offset>, bytes: u64) -> u64 {
     u64::try_from(part).unwrap_or(bytes)
 }
 
-/// Removes the partitions that are *behind*: their tails would only compete with the runs that are about to have the same records.
-pub(super) fn drop_behind<T>(all: &mut Vec<T>, bytes: impl Fn(&T) -> u64, run_bytes: u64) {
+/// Removes the partitions that are *behind*: their tails would only compete with the remote segments that are about to have the same records.
+pub(super) fn drop_behind<T>(
+    all: &mut Vec<T>,
+    bytes: impl Fn(&T) -> u64,
+    remote_segment_bytes: u64,
+) {
     all.sort_by_cached_key(&bytes);
     let mut excess = 0;
     all.retain(|one| {
-        excess += bytes(one).saturating_sub(OWN_RUNS * run_bytes);
+        excess += bytes(one).saturating_sub(OWN_REMOTE_SEGMENTS * remote_segment_bytes);
         excess <= SHARED_BYTES
     });
 }
@@ -121,7 +125,7 @@ pub(super) fn drop_behind<T>(all: &mut Vec<T>, bytes: impl Fn(&T) -> u64, run_by
 mod tests {
     use super::*;
 
-    /// Takes and returns sizes in MiB. A run has 32.
+    /// Takes and returns sizes in MiB. A remote segment has 32.
     fn kept(mut sizes: Vec<u64>) -> Vec<u64> {
         drop_behind(&mut sizes, |size| *size << 20, 32 << 20);
         sizes

@@ -18,7 +18,7 @@ use super::unsent::{Unsent, drop_behind};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::reads::{joined, run_cold};
-use crate::logs::remote::upload::{PIECE_BYTES, TENANT, Uploader};
+use crate::logs::remote::upload::{CHUNK_BYTES, TENANT, Uploader};
 use crate::scheduling::Tenant;
 
 /// The number of objects that are put at once.
@@ -39,12 +39,12 @@ struct Writer<'a> {
 #[derive(Default)]
 struct Content {
     directory: TailDirectory,
-    pieces: Vec<Bytes>,
+    chunks: Vec<Bytes>,
     bytes: u64,
 }
 
 /// The batches that one turn at a disk has read.
-struct Piece {
+struct Chunk {
     slices: Vec<TailSlice>,
     batches: Bytes,
     /// The partitions of its group that have more.
@@ -73,7 +73,7 @@ impl Writer<'_> {
             if content.directory.0.is_empty() {
                 continue;
             }
-            let mut parts = content.pieces;
+            let mut parts = content.chunks;
             parts.insert(0, content.directory.encode());
             let chain = self.tails.lock().chain;
             let node = services.node_id;
@@ -91,7 +91,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Reads the next object, and returns it with its share of the budget. Like a run, it may exceed its size by one batch.
+    /// Reads the next object, and returns it with its share of the budget. Like a remote segment, it may exceed its size by one batch.
     async fn read_object(&self) -> Option<(Content, SemaphorePermit<'_>)> {
         let partitions = &self.uploader.partitions;
         let mut waiting = self.waiting.lock().await;
@@ -104,11 +104,11 @@ impl Writer<'_> {
         let mut content = Content::default();
         while content.bytes < bytes_max {
             let Some((log_dir, group)) = take_group(&mut waiting) else { break };
-            let room = PIECE_BYTES.min(bytes_max - content.bytes);
-            let read = move |partitions: &Partitions| read_piece(partitions, group, room);
-            let Some(piece) = in_turn(partitions, log_dir, read).await else { continue };
-            content.add(piece.slices, piece.batches);
-            piece.rest.into_iter().rev().for_each(|unsent| waiting.push_front(unsent));
+            let room = CHUNK_BYTES.min(bytes_max - content.bytes);
+            let read = move |partitions: &Partitions| read_chunk(partitions, group, room);
+            let Some(chunk) = in_turn(partitions, log_dir, read).await else { continue };
+            content.add(chunk.slices, chunk.batches);
+            chunk.rest.into_iter().rev().for_each(|unsent| waiting.push_front(unsent));
         }
         Some((content, reserved))
     }
@@ -126,7 +126,7 @@ impl Content {
             }
             self.bytes += slice.bytes;
         }
-        self.pieces.push(batches);
+        self.chunks.push(batches);
     }
 }
 
@@ -169,19 +169,19 @@ async fn in_turn<T: Send + 'static>(
 }
 
 /// Reads one partition after the other, until the batches fill `room`. Blocks.
-fn read_piece(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut room: u64) -> Piece {
-    let (mut slices, mut pieces) = (Vec::new(), Vec::new());
+fn read_chunk(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut room: u64) -> Chunk {
+    let (mut slices, mut chunks) = (Vec::new(), Vec::new());
     while room > 0 {
         let Some(mut unsent) = rest.pop_front() else { break };
         let Some((slice, batches)) = unsent.read(partitions, room) else { continue };
         room = room.saturating_sub(slice.bytes);
         slices.push(slice);
-        pieces.push(batches);
+        chunks.push(batches);
         if !unsent.is_empty() {
             rest.push_front(unsent);
         }
     }
-    Piece { slices, batches: joined(pieces), rest }
+    Chunk { slices, batches: joined(chunks), rest }
 }
 
 #[cfg(test)]
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_has_one_slice_however_many_pieces_were_read() {
+    fn a_partition_has_one_slice_however_many_chunks_were_read() {
         let mut content = Content::default();
         content.add(vec![slice(0, (0, 5), 0, 2), slice(1, (5, 6), 0, 1)], Bytes::from("aab"));
         content.add(vec![slice(1, (6, 9), 0, 2), slice(2, (1, 2), 0, 1)], Bytes::from("bbc"));

@@ -1,10 +1,10 @@
-//! Confirmations: a leader reads a run back just before it deletes the local copy. An object that is listed may still be corrupt.
+//! Confirmations: a leader reads a remote segment back just before it deletes the local copy. An object that is listed may still be corrupt.
 
-use engine::metadata::SpanRange;
+use engine::metadata::RemoteOffsetRange;
 use futures::future::join_all;
 use platform::StoreError;
 use protocol::ids::LeaderEpoch;
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -15,7 +15,7 @@ use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The number of partitions whose runs are read at once, as far as the budget of the uploads allows.
+/// The number of partitions whose remote segments are read at once, as far as the budget of the uploads allows.
 const WORKERS: usize = 16;
 
 /// The partitions whose offloads wait for a confirmation.
@@ -46,36 +46,37 @@ async fn work(uploader: &Uploader) {
     }
 }
 
-/// Reads all runs that an offload waits for. A confirmation soon expires, so the partition keeps its turn.
+/// Reads all remote segments that an offload waits for. A confirmation soon expires, so the partition keeps its turn.
 async fn confirm(uploader: &Uploader, hosted: &HostedPartition) -> Result<(), StoreError> {
     let Uploader { partitions, remote } = uploader;
-    while let Some((epoch, name)) = next_run(partitions, hosted) {
+    while let Some((epoch, name)) = next_remote_segment(partitions, hosted) {
         let integrity = remote.verify(partitions, ObjectName::Run(name)).await?;
         remote.uploads.confirmations.backoff.succeed();
         if let Integrity::Damaged(problem) = integrity {
-            warn!(partition = %hosted.id, run = %name.key(), %problem, "a run is damaged, so its records stay on the disks");
-            remote.uploads.note_damage(SpanRange::of_run(&name));
+            warn!(partition = %hosted.id, remote_segment = %name.key(), %problem, "a remote segment is damaged, so its records stay on the disks");
+            remote.uploads.note_damage(RemoteOffsetRange::of_remote_segment(&name));
             break;
         }
-        hosted.upload.note_confirmed(epoch, name.run.end);
+        hosted.upload.note_confirmed(epoch, name.remote_segment.end);
         partitions.want_retention();
     }
     Ok(())
 }
 
-fn next_run(partitions: &Partitions, hosted: &HostedPartition) -> Option<(LeaderEpoch, RunName)> {
+fn next_remote_segment(
+    partitions: &Partitions,
+    hosted: &HostedPartition,
+) -> Option<(LeaderEpoch, RemoteSegmentName)> {
     let partition = hosted.lock_briefly().ok()?;
     let epoch = partition.leader().ok()?.epoch();
     let from = partition.offsets().local_start.max(hosted.upload.confirmed_end(epoch));
-    let run =
+    let remote_segment =
         partition.tier()?.find(from).filter(|_| from < hosted.upload.confirmation_target())?;
-    let name = RunName { partition: hosted.key(), run };
+    let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
     // Its repair comes first.
-    let is_damaged = partitions
-        .image()
-        .remote()
-        .damage()
-        .runs()
-        .overlaps(SpanRange::of_run(&name).between(from, run.end));
+    let is_damaged =
+        partitions.image().remote().damage().remote_segments().overlaps(
+            RemoteOffsetRange::of_remote_segment(&name).between(from, remote_segment.end),
+        );
     (!is_damaged).then_some((epoch, name))
 }

@@ -1,4 +1,4 @@
-//! Listings: a leader learns from the store which runs earlier leaders have uploaded.
+//! Listings: a leader learns from the store which remote segments earlier leaders have uploaded.
 //!
 //! Retention needs all of them, which may take minutes. A reader needs only a few, so it *seeks*: a binary search through the pages.
 
@@ -6,12 +6,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use config::TopicConfig;
-use engine::metadata::SpanRange;
+use engine::metadata::RemoteOffsetRange;
 use engine::partition::Seek;
 use futures::future::{join, join_all};
 use platform::{Cursor, Retries, Store, StoreError};
 use protocol::ids::{LeaderEpoch, Offset};
-use storage::remote::RunName;
+use storage::remote::RemoteSegmentName;
 use tokio::time::Instant;
 
 use super::Uploader;
@@ -40,11 +40,12 @@ impl Listings {
     }
 }
 
-/// Returns whether a leader lacks runs that it needs. It never reads those of a backup whose records are all local.
+/// Returns whether a leader lacks remote segments that it needs. It never reads those of a backup whose records are all local.
 pub(super) fn is_needed(partition: &Partition, config: &TopicConfig) -> bool {
     let offsets = partition.offsets();
-    let needs_runs = config.remote_storage_enable || offsets.start < offsets.local_start;
-    needs_runs && partition.tier().is_some_and(|tier| !tier.is_listed() && !tier.log().is_compacted)
+    let needs_remote_segments = config.remote_storage_enable || offsets.start < offsets.local_start;
+    needs_remote_segments
+        && partition.tier().is_some_and(|tier| !tier.is_listed() && !tier.log().is_compacted)
 }
 
 /// Runs until it is aborted.
@@ -89,13 +90,13 @@ async fn list_all(uploader: &Uploader, hosted: &Arc<HostedPartition>) -> Result<
     Ok(())
 }
 
-/// Returns the leader epoch, and the end of the runs that a listing will show.
+/// Returns the leader epoch, and the end of the remote segments that a listing will show.
 fn epoch_and_end(hosted: &HostedPartition) -> Option<(LeaderEpoch, Offset)> {
     let partition = hosted.lock_briefly().ok()?;
     Some((partition.leader().ok()?.epoch(), partition.tier()?.log().end()))
 }
 
-/// Gives the leader the runs in one page. Returns the beginning of the next one.
+/// Gives the leader the remote segments in one page. Returns the beginning of the next one.
 async fn list_page(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -105,7 +106,7 @@ async fn list_page(
 ) -> Result<Option<Cursor>, StoreError> {
     let Uploader { partitions, remote } = uploader;
     let backoff = &remote.uploads.listings.backoff;
-    let prefix = RunName::prefix(hosted.key());
+    let prefix = RemoteSegmentName::prefix(hosted.key());
     let listed = retries.run(|| remote.bucket.list(&prefix, cursor)).await;
     let page = listed.inspect_err(|_| {
         backoff.fail(Instant::now(), partitions.services.platform.random.seed())
@@ -113,12 +114,14 @@ async fn list_page(
     backoff.succeed();
     let hosted = Arc::clone(hosted);
     let note = move |_: &Partitions| {
-        let names = page.objects.iter().filter_map(|object| RunName::parse(&object.key));
-        let runs =
-            names.filter(|name| name.partition == hosted.key()).map(|name| name.run).collect();
-        // A page that is dropped would look like missing runs, so this waits for the lock.
+        let names = page.objects.iter().filter_map(|object| RemoteSegmentName::parse(&object.key));
+        let remote_segments = names
+            .filter(|name| name.partition == hosted.key())
+            .map(|name| name.remote_segment)
+            .collect();
+        // A page that is dropped would look like missing remote segments, so this waits for the lock.
         if let Ok(mut partition) = hosted.lock() {
-            partition.unnoticed().note_runs(epoch, runs);
+            partition.unnoticed().record_remote_segments(epoch, remote_segments);
         }
     };
     partitions.round(note).await;
@@ -139,7 +142,7 @@ async fn serve_seeks(uploader: &Uploader) {
     }
 }
 
-/// Lists pages until the leader knows the runs that a reader needs, or the store has turned out to lack them.
+/// Lists pages until the leader knows the remote segments that a reader needs, or the store has turned out to lack them.
 async fn seek(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -154,18 +157,18 @@ async fn seek(
             give_up(uploader, hosted, wanted);
             break;
         }
-        // If the last page has not narrowed the range, then no run begins in its upper half.
+        // If the last page has not narrowed the range, then no remote segment begins in its upper half.
         has_tried_start = is_stuck;
         let cursor = if !is_stuck {
-            Cursor::After(RunName::key_before(
+            Cursor::After(RemoteSegmentName::key_before(
                 hosted.key(),
                 Offset(range.start.get().midpoint(range.end.get() - 1)),
             ))
         } else if is_log_start(hosted, range.start) {
-            // The log may start within its first run.
+            // The log may start within its first remote segment.
             Cursor::Start
         } else {
-            Cursor::After(RunName::key_before(hosted.key(), range.start))
+            Cursor::After(RemoteSegmentName::key_before(hosted.key(), range.start))
         };
         list_page(uploader, hosted, epoch, &cursor, Retries::NONE).await?;
     }
@@ -180,13 +183,16 @@ fn is_log_start(hosted: &HostedPartition, offset: Offset) -> bool {
     hosted.lock_briefly().is_ok_and(|partition| partition.offsets().start == offset)
 }
 
-/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing proves that a run is missing.
+/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing proves that a remote segment is missing.
 fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
     hosted.upload.note_failed_seek();
     let Seek::Offset(offset) = wanted else { return };
     let Ok(partition) = hosted.lock_briefly() else { return };
     let Some(tier) = partition.tier().filter(|tier| tier.is_listed()) else { return };
-    if let Some(span) = tier.gap_at(offset) {
-        uploader.remote.uploads.note_damage(SpanRange { partition: hosted.key(), span });
+    if let Some(epoch_range) = tier.gap_at(offset) {
+        uploader
+            .remote
+            .uploads
+            .note_damage(RemoteOffsetRange { partition: hosted.key(), epoch_range });
     }
 }

@@ -11,7 +11,7 @@ use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 impl Partitions {
-    /// Offloads the records of a leader as far as their runs are confirmed, and asks for the confirmation of the others. Returns the
+    /// Offloads the records of a leader as far as their remote segments are confirmed, and asks for the confirmation of the others. Returns the
     /// offsets that have left the disk. Blocks.
     pub(in crate::logs) fn offload_confirmed(
         &self,
@@ -29,7 +29,7 @@ impl Partitions {
         offloaded.removed
     }
 
-    /// Returns the local start that a leader can reach soon. That includes the records without a run while the store works, unless space
+    /// Returns the local start that a leader can reach soon. That includes the records without a remote segment while the store works, unless space
     /// is too short to wait for them.
     pub(in crate::logs) fn offload_limit(
         &self,
@@ -46,8 +46,8 @@ impl Partitions {
         if let Some(tier) = partition.tier() {
             let image = self.image();
             let mut damaged = image.remote().damage().in_log(hosted.key(), tier.log());
-            if let Some(range) = damaged.find(|range| range.span.end > local_start) {
-                covered = covered.min(range.span.first.max(local_start));
+            if let Some(range) = damaged.find(|range| range.epoch_range.end > local_start) {
+                covered = covered.min(range.epoch_range.first.max(local_start));
             }
         }
         let expects_uploads = remote.bucket.takes_uploads()

@@ -1,4 +1,4 @@
-//! The progress of a partition's uploads: gathers the facts for the engine's [rule](PendingRecords) of when a run is due.
+//! The progress of a partition's uploads: gathers the facts for the engine's [rule](PendingRecords) of when a remote segment is due.
 
 use std::io;
 use std::time::Duration;
@@ -17,11 +17,11 @@ use crate::logs::hosted::HostedPartition;
 /// The pause after records could not be read. The scrubber may repair them meanwhile.
 const READ_PAUSE: Duration = Duration::from_secs(5);
 
-/// The pause between two small runs that a deletion waits for, unless retention is checked more often. Without it, a stream of records
+/// The pause between two small remote segments that a deletion waits for, unless retention is checked more often. Without it, a stream of records
 /// with old timestamps would cause a PUT after each commit.
 const AWAITED_PAUSE: Duration = Duration::from_secs(30);
 
-/// The pause after a seek that has found nothing. Consumers of a missing run retry without end.
+/// The pause after a seek that has found nothing. Consumers of a missing remote segment retry without end.
 const SEEK_PAUSE: Duration = Duration::from_secs(10);
 
 /// The time for which a confirmation allows offloads. It must last until the next round of retention or of disk pressure.
@@ -40,13 +40,13 @@ struct Notes {
     lag_bytes: u64,
     /// The last failure to read records.
     failed_at: Option<Instant>,
-    /// The last small run that a deletion has waited for.
+    /// The last small remote segment that a deletion has waited for.
     hurried_at: Option<Instant>,
-    /// The runs that a reader has last waited for.
+    /// The remote segments that a reader has last waited for.
     seek: Option<Seek>,
     /// The last seek that has found nothing.
     seek_failed_at: Option<Instant>,
-    /// The offset up to which an offload waits for confirmed runs.
+    /// The offset up to which an offload waits for confirmed remote segments.
     confirmation_target: Offset,
     confirmation: Option<Confirmation>,
     /// The last full copy of a compacted log for the sake of `max.compaction.lag.ms`.
@@ -54,7 +54,7 @@ struct Notes {
     follower_repair: Option<FollowerRepair>,
 }
 
-/// The runs from the local start up to `end`, which a leader has read back intact, one after the other.
+/// The remote segments from the local start up to `end`, which a leader has read back intact, one after the other.
 #[derive(Clone, Copy, Debug)]
 struct Confirmation {
     epoch: LeaderEpoch,
@@ -77,11 +77,11 @@ struct Sighting {
 /// The result of an examination.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Verdict {
-    /// No run is due before the partition changes.
+    /// No remote segment is due before the partition changes.
     Nothing,
-    /// No run is due for this long, unless the partition changes.
+    /// No remote segment is due for this long, unless the partition changes.
     Wait(Duration),
-    /// A run is due. All records of the upload together have these bytes.
+    /// A remote segment is due. All records of the upload together have these bytes.
     Due { upload: Upload, bytes: u64 },
 }
 
@@ -95,11 +95,11 @@ impl UploadProgress {
         self.with(|notes| notes.failed_at = Some(Instant::now()));
     }
 
-    pub(super) fn note_hurried_run(&self) {
+    pub(super) fn note_hurried_remote_segment(&self) {
         self.with(|notes| notes.hurried_at = Some(Instant::now()));
     }
 
-    /// Notes the runs that a reader needs. Returns false if a seek has just failed.
+    /// Notes the remote segments that a reader needs. Returns false if a seek has just failed.
     pub(super) fn want_seek(&self, seek: Seek) -> bool {
         self.with(|notes| {
             notes.seek = Some(seek);
@@ -129,7 +129,7 @@ impl UploadProgress {
         });
     }
 
-    /// Returns the offset up to which this leader has just read its runs back, or 0.
+    /// Returns the offset up to which this leader has just read its remote segments back, or 0.
     pub(super) fn confirmed_end(&self, epoch: LeaderEpoch) -> Offset {
         let confirmation = self.0.lock().as_ref().and_then(|notes| notes.confirmation);
         let valid =
@@ -167,7 +167,7 @@ impl HostedPartition {
 }
 
 impl Partitions {
-    /// Decides whether a run is due. Blocks, but reads files only for new pending records and for a run that may be due.
+    /// Decides whether a remote segment is due. Blocks, but reads files only for new pending records and for a remote segment that may be due.
     pub(super) fn examine_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> Verdict {
         let pause = rest_of(READ_PAUSE, hosted.upload.with(|notes| notes.failed_at));
         if !pause.is_zero() {
@@ -180,12 +180,12 @@ impl Partitions {
         match (verdict, self.purge_obsolete_values(hosted, config)) {
             (_, Some(Duration::ZERO)) => Verdict::Wait(Duration::ZERO),
             (Verdict::Nothing, Some(copy)) => Verdict::Wait(copy),
-            (Verdict::Wait(run), Some(copy)) => Verdict::Wait(run.min(copy)),
+            (Verdict::Wait(remote_segment), Some(copy)) => Verdict::Wait(remote_segment.min(copy)),
             _ => verdict,
         }
     }
 
-    /// Copies a compacted log again if its runs have values that the cleaner has removed, at most once in `max.compaction.lag.ms`.
+    /// Copies a compacted log again if its remote segments have values that the cleaner has removed, at most once in `max.compaction.lag.ms`.
     /// Returns the time until that copy, if it needs one.
     fn purge_obsolete_values(
         &self,
@@ -208,7 +208,7 @@ impl Partitions {
         let lag_max = Duration::from_millis(config.max_compaction_lag_ms.unsigned_abs());
         let wait = rest_of(lag_max.max(self.config().remote.backup_interval), notes.copied_at);
         if wait.is_zero() {
-            partition.replace_runs();
+            partition.replace_remote_segments();
             hosted.upload.with(|notes| notes.copied_at = Some(Instant::now()));
         }
         // The agenda adds it to a date.

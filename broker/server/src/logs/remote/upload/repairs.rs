@@ -1,8 +1,8 @@
 //! Repairs: a leader uploads the records of a missing or damaged run again, while it still has them.
 //!
-//! The new run belongs to the same span, so the metadata and the earlier backups count it without a change. It also has the same name,
+//! The new remote segment belongs to the same epoch range, so the metadata and the earlier backups count it without a change. It also has the same name,
 //! unless the old one is unknown or begins before the local start. A compacted log is copied as a whole instead. A [follower] repairs
-//! the runs that its leader has already offloaded.
+//! the remote segments that its leader has already offloaded.
 
 mod follower;
 
@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::{ApiError, ReportDamage};
-use engine::metadata::{Damage, DamagedItem, SpanRange, SpanRanges};
+use engine::metadata::{Damage, DamagedItem, RemoteOffsetRange, RemoteOffsetRanges};
 use futures::future::{join, join_all};
 use parking_lot::Mutex;
 use platform::StoreError;
 use protocol::ids::{LeaderEpoch, Offset};
-use storage::remote::{Run, RunName, SpanId};
+use storage::remote::{EpochRangeId, RemoteSegment, RemoteSegmentName};
 use tokio::time::Instant;
 use tracing::{debug, info};
 
@@ -39,21 +39,21 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(super) struct Repairs {
     /// The offsets that it has yet to report.
-    pub(super) found: Mutex<SpanRanges>,
+    pub(super) found: Mutex<RemoteOffsetRanges>,
     /// The partitions with damage in the metadata.
     wanted: Queue,
 }
 
-/// The next run to upload again.
+/// The next remote segment to upload again.
 #[derive(Debug)]
 struct Repair {
     /// The number of the log's truncations when the repair was planned.
     truncations: u64,
-    span: SpanId,
-    /// The offsets of the new run. Without `old`, it ends earlier if it is full.
+    epoch_range: EpochRangeId,
+    /// The offsets of the new remote segment. Without `old`, it ends earlier if it is full.
     offsets: Range<Offset>,
-    /// The damaged run, if its name is known.
-    old: Option<Run>,
+    /// The damaged remote segment, if its name is known.
+    old: Option<RemoteSegment>,
 }
 
 /// Runs until it is aborted.
@@ -72,11 +72,11 @@ async fn schedule(uploader: &Uploader) {
         partitions.ticks.wait(TICK).await;
         let found = std::mem::take(&mut *repairs.found.lock());
         if !found.is_empty() {
-            // A slow reader may have asked for a run that was deleted and swept meanwhile.
+            // A slow reader may have asked for a remote segment that was deleted and swept meanwhile.
             let image = partitions.image();
-            let needed = image.remote().span_ranges().flat_map(|needed| found.within(needed));
+            let needed = image.remote().offset_ranges().flat_map(|needed| found.within(needed));
             let report = ReportDamage {
-                found: needed.map(DamagedItem::Runs).collect(),
+                found: needed.map(DamagedItem::RemoteSegments).collect(),
                 cleared: Vec::new(),
             };
             if Box::pin(partitions.report_damage(report)).await.is_err() {
@@ -85,8 +85,9 @@ async fn schedule(uploader: &Uploader) {
         }
         let image = partitions.image();
         if *image.remote().damage() != queued || queued_at.elapsed() >= RETRY_INTERVAL {
-            let repaired = queued.runs().without(image.remote().damage().runs());
-            forget_replaced_runs(partitions, &repaired);
+            let repaired =
+                queued.remote_segments().without(image.remote().damage().remote_segments());
+            forget_replaced_remote_segments(partitions, &repaired);
             queued = image.remote().damage().clone();
             queued_at = Instant::now();
             for key in image.remote().damaged_partitions() {
@@ -96,13 +97,13 @@ async fn schedule(uploader: &Uploader) {
     }
 }
 
-/// Makes the leaders list their runs again if they may not know the names of the repaired ones.
-fn forget_replaced_runs(partitions: &Partitions, repaired: &SpanRanges) {
+/// Makes the leaders list their remote segments again if they may not know the names of the repaired ones.
+fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOffsetRanges) {
     for range in repaired.iter() {
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
         // Without the lock, a reader of the old name reports the damage again, and a sweep ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
-        if partition.note_end_of_damage(range.span.first..range.span.end) {
+        if partition.note_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
             hosted.review_for(Chore::Upload);
         }
     }
@@ -118,22 +119,23 @@ async fn work(uploader: &Uploader) {
             follower::attempt(uploader, &hosted, progress).await;
         }
         let Some((epoch, repair)) = plan(uploader, &hosted) else { continue };
-        let Ok(Some(name)) = Box::pin(restore_run(uploader, &hosted, &repair)).await else {
+        let Ok(Some(name)) = Box::pin(restore_remote_segment(uploader, &hosted, &repair)).await
+        else {
             continue;
         };
         if let Ok(mut partition) = hosted.lock_briefly() {
-            partition.note_runs(epoch, vec![name.run]);
+            partition.record_remote_segments(epoch, vec![name.remote_segment]);
         }
         match Box::pin(report_repair(partitions, &name)).await {
             Ok(()) => claim.requeue(),
-            Err(error) => debug!(%error, "cannot report a repaired run; trying again"),
+            Err(error) => debug!(%error, "cannot report a repaired remote segment; trying again"),
         }
         partitions.want_retention();
     }
 }
 
-async fn report_repair(partitions: &Partitions, name: &RunName) -> Result<(), ApiError> {
-    let cleared = vec![DamagedItem::Runs(SpanRange::of_run(name))];
+async fn report_repair(partitions: &Partitions, name: &RemoteSegmentName) -> Result<(), ApiError> {
+    let cleared = vec![DamagedItem::RemoteSegments(RemoteOffsetRange::of_remote_segment(name))];
     partitions.report_damage(ReportDamage { found: Vec::new(), cleared }).await
 }
 
@@ -147,39 +149,39 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, R
     let mut damaged = image.remote().damage().in_log(hosted.key(), log);
     if log.is_compacted {
         damaged.next()?;
-        partition.replace_runs();
+        partition.replace_remote_segments();
         hosted.review_for(Chore::Upload);
         return None;
     }
     let local_start = partition.offsets().local_start;
-    let span = damaged.find(|range| range.span.end > local_start)?.span;
+    let epoch_range = damaged.find(|range| range.epoch_range.end > local_start)?.epoch_range;
     let tier = partition.tier().filter(|_| partition.log().suspect_from().is_none())?;
     if !tier.is_listed() {
         remote.uploads.listings.wanted.push(hosted.key());
         return None;
     }
-    let from = span.first.max(local_start);
+    let from = epoch_range.first.max(local_start);
     let old = tier.find(from);
     let offsets = match old {
-        Some(run) => run.first..run.end,
+        Some(remote_segment) => remote_segment.first..remote_segment.end,
         None => tier.gap_at(from).map(|gap| gap.first..gap.end)?,
     };
     let offsets = offsets.start.max(local_start)..offsets.end;
     let truncations = partition.log().truncations();
-    Some((epoch, Repair { truncations, span: span.id, offsets, old }))
+    Some((epoch, Repair { truncations, epoch_range: epoch_range.id, offsets, old }))
 }
 
-/// Returns a run that has just been read intact, and has the first offset of the repair. `None` if the local records cannot be read, or
-/// the new run is damaged too.
-async fn restore_run(
+/// Returns a remote segment that has just been read intact, and has the first offset of the repair. `None` if the local records cannot be read, or
+/// the new remote segment is damaged too.
+async fn restore_remote_segment(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
     repair: &Repair,
-) -> Result<Option<RunName>, StoreError> {
+) -> Result<Option<RemoteSegmentName>, StoreError> {
     let Uploader { partitions, remote } = uploader;
-    if let Some(run) = repair.old {
+    if let Some(remote_segment) = repair.old {
         // The report may be outdated, or an operator may have put the object back.
-        let name = RunName { partition: hosted.key(), run };
+        let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
         if remote.verify(partitions, ObjectName::Run(name)).await? == Integrity::Intact {
             return Ok(Some(name));
         }
@@ -188,8 +190,8 @@ async fn restore_run(
     if remote.verify(partitions, ObjectName::Run(name)).await? != Integrity::Intact {
         return Ok(None);
     }
-    partitions.services.metrics.totals.remote_repaired_runs.increment();
-    info!(partition = %hosted.id, from = %name.run.first, to = %name.run.end, "uploaded the records of a missing or damaged run again");
+    partitions.services.metrics.totals.remote_repaired_segments.increment();
+    info!(partition = %hosted.id, from = %name.remote_segment.first, to = %name.remote_segment.end, "uploaded the records of a missing or damaged run again");
     Ok(Some(name))
 }
 
@@ -197,25 +199,27 @@ async fn upload_again(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
     repair: &Repair,
-) -> Result<Option<RunName>, StoreError> {
+) -> Result<Option<RemoteSegmentName>, StoreError> {
     let partitions = &uploader.partitions;
-    let Repair { truncations, span, old, .. } = *repair;
+    let Repair { truncations, epoch_range, old, .. } = *repair;
     let Range { start: first, end: end_max } = repair.offsets;
     let object_bytes = partitions.config().remote.object_bytes as u64;
-    let _reserved = uploader.reserve(old.map_or(object_bytes, |run| run.bytes)).await;
+    let _reserved =
+        uploader.reserve(old.map_or(object_bytes, |remote_segment| remote_segment.bytes)).await;
     let bytes_max = if old.is_some() { u64::MAX } else { object_bytes };
     let mut records = transfer::read(partitions, hosted, first..end_max, false, bytes_max).await;
     // This gives the same name even to records without timestamps.
-    records.youngest = old.map(|run| run.youngest);
-    let choose_span = move |partition: &mut Partition, end: Offset| {
+    records.youngest = old.map(|remote_segment| remote_segment.youngest);
+    let choose_epoch_range = move |partition: &mut Partition, end: Offset| {
         // After a truncation, these offsets may have other records than the store had.
         let is_unchanged = partition.log().truncations() == truncations;
         let fits = if old.is_some() { end == end_max } else { first < end && end <= end_max };
-        (is_unchanged && fits).then_some(span)
+        (is_unchanged && fits).then_some(epoch_range)
     };
     let held = Arc::clone(hosted);
-    let packed =
-        partitions.blocking(move |it| transfer::pack(it, &held, first, records, choose_span)).await;
+    let packed = partitions
+        .blocking(move |it| transfer::pack(it, &held, first, records, choose_epoch_range))
+        .await;
     let Ok(Some((name, parts))) = packed else { return Ok(None) };
     uploader.put(&name.key(), parts).await?;
     Ok(Some(name))

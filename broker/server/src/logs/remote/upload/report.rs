@@ -51,11 +51,11 @@ impl Partitions {
         let partition = self.observe(hosted).filter(|it| it.leader().is_ok())?;
         let is_backed_up = self.backs_up(hosted, config);
         let (local_bytes, lag_bytes) = (partition.log().size_bytes(), hosted.upload_lag_bytes());
-        let tier = partition.tier().filter(|tier| !tier.log().spans.is_empty());
+        let tier = partition.tier().filter(|tier| !tier.log().epoch_ranges.is_empty());
         let remote_bytes = match tier {
             None => Some(0),
             Some(tier) if tier.is_listed() || tier.log().is_compacted => tier.stored_bytes(),
-            // A leader never lists the runs of a log that is all local. They have about the records that do not wait.
+            // A leader never lists the remote segments of a log that is all local. They have about the records that do not wait.
             Some(_) if is_backed_up && !partition.has_history() => {
                 Some(local_bytes.saturating_sub(lag_bytes))
             }
@@ -66,11 +66,13 @@ impl Partitions {
         let history = tier.filter(|tier| tier.log().may_have_history());
         let damaged = history
             .and_then(|tier| image.remote().damage().in_log(hosted.key(), tier.log()).next());
-        let lost = damaged.map(|range| range.span).filter(|span| span.first < offsets.local_start);
+        let lost = damaged
+            .map(|range| range.epoch_range)
+            .filter(|epoch_range| epoch_range.first < offsets.local_start);
         Some(PartitionUploads {
             start: offsets.start.get(),
-            lost_start: lost.map(|span| span.first.get()),
-            lost_end: lost.map(|span| span.end.min(offsets.local_start).get()),
+            lost_start: lost.map(|epoch_range| epoch_range.first.get()),
+            lost_end: lost.map(|epoch_range| epoch_range.end.min(offsets.local_start).get()),
             topic: hosted.id.topic.to_string(),
             partition: hosted.id.partition.get(),
             is_backed_up,

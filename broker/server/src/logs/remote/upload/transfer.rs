@@ -1,6 +1,6 @@
-//! Transfers: the workers that read a run from the local log, check it, and write it to the store.
+//! Transfers: the workers that read a remote segment from the local log, check it, and write it to the store.
 //!
-//! A run is a copy in memory, so a slow store keeps no file alive.
+//! A remote segment is a copy in memory, so a slow store keeps no file alive.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,7 +11,9 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use protocol::batch::RecordBatch;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::log::{ReadLimits, ReadPlan};
-use storage::remote::{Run, RunIndex, RunName, SpanId, verified_batches};
+use storage::remote::{
+    EpochRangeId, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName, verified_batches,
+};
 
 use super::progress::Verdict;
 use super::{TICK, Uploader};
@@ -27,7 +29,7 @@ use crate::scheduling::Tenant;
 const WORKERS: usize = 16;
 
 /// The size of one read. Consumers of old records get their turns in between.
-pub(in crate::logs::remote) const PIECE_BYTES: u64 = 1 << 20;
+pub(in crate::logs::remote) const CHUNK_BYTES: u64 = 1 << 20;
 
 /// The tenant as which uploads take turns at a disk.
 pub(in crate::logs::remote) const TENANT: &str = "(uploads)";
@@ -35,13 +37,13 @@ pub(in crate::logs::remote) const TENANT: &str = "(uploads)";
 /// Checked batches of a log.
 #[derive(Debug, Default)]
 pub(super) struct Records {
-    pieces: Vec<Bytes>,
-    /// The batches in those pieces.
+    chunks: Vec<Bytes>,
+    /// The batches in those chunks.
     batches: Vec<RecordBatch>,
     bytes: u64,
     /// The end of the last batch, or of a gap that follows it.
     end: Option<Offset>,
-    /// The time in the name of their run, if they already had one.
+    /// The time in the name of their remote segment, if they already had one.
     pub(super) youngest: Option<TimestampMs>,
 }
 
@@ -77,7 +79,7 @@ async fn work(uploader: &Uploader) {
 }
 
 impl Uploader {
-    /// Makes one attempt to write the next run of an upload, whose records have `pending_bytes`.
+    /// Makes one attempt to write the next remote segment of an upload, whose records have `pending_bytes`.
     async fn transfer(&self, hosted: &Arc<HostedPartition>, upload: &Upload, pending_bytes: u64) {
         let partitions = &self.partitions;
         let object_bytes = partitions.config().remote.object_bytes as u64;
@@ -90,10 +92,11 @@ impl Uploader {
         let held = Arc::clone(hosted);
         let wanted = *upload;
         let random = partitions.services.platform.random.seed();
-        let choose_span =
+        let choose_epoch_range =
             move |partition: &mut Partition, end| partition.begin_upload(&wanted, end, random);
-        let packed =
-            partitions.blocking(move |it| pack(it, &held, wanted.from, records, choose_span)).await;
+        let packed = partitions
+            .blocking(move |it| pack(it, &held, wanted.from, records, choose_epoch_range))
+            .await;
         let Ok(Some((name, parts))) = packed else {
             hosted.upload.note_failed_read();
             return;
@@ -101,18 +104,18 @@ impl Uploader {
         if self.put(&name.key(), parts).await.is_err() {
             return;
         }
-        if upload.is_awaited && name.run.bytes < object_bytes {
-            hosted.upload.note_hurried_run();
+        if upload.is_awaited && name.remote_segment.bytes < object_bytes {
+            hosted.upload.note_hurried_remote_segment();
         }
         // Without the lock, the next attempt repeats this one.
         if let Ok(mut partition) = hosted.lock_briefly() {
-            partition.finish_upload(name.run);
+            partition.finish_upload(name.remote_segment);
         }
         partitions.proposals.want(hosted.key());
     }
 }
 
-/// Reads the records of a run until they have `bytes_max`. Stops early at records that cannot be read.
+/// Reads the records of a remote segment until they have `bytes_max`. Stops early at records that cannot be read.
 pub(super) async fn read(
     partitions: &Arc<Partitions>,
     hosted: &Arc<HostedPartition>,
@@ -123,11 +126,11 @@ pub(super) async fn read(
     let tenant = Tenant::Principal(TENANT.into());
     let mut records = Records::default();
     let mut from = offsets.start;
-    // The run of a history has only one leader epoch, so that the names of the runs tell where each epoch ends.
+    // The remote segment of a history has only one leader epoch, so that the names of the remote segments tell where each epoch ends.
     let epoch_end = next_epoch_start(hosted, from).filter(|_| !is_compacted);
     let up_to = epoch_end.map_or(offsets.end, |end| end.min(offsets.end));
     while from < up_to && records.bytes < bytes_max {
-        let max_bytes = PIECE_BYTES.min(bytes_max - records.bytes) as usize;
+        let max_bytes = CHUNK_BYTES.min(bytes_max - records.bytes) as usize;
         let limits = ReadLimits { max_bytes, up_to, at_least_one: true };
         let Some(plan) = plan(hosted, from, limits) else { break };
         let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
@@ -140,12 +143,12 @@ pub(super) async fn read(
         }
         let checked = partitions.blocking(move |it| {
             // The segment's map may change.
-            let piece = Bytes::copy_from_slice(&loaded);
-            check_piece(it, &held, from, &piece).map(|batches| (piece, batches))
+            let chunk = Bytes::copy_from_slice(&loaded);
+            check_chunk(it, &held, from, &chunk).map(|batches| (chunk, batches))
         });
-        let Ok(Some((piece, batches))) = checked.await else { break };
-        records.bytes += piece.len() as u64;
-        records.pieces.push(piece);
+        let Ok(Some((chunk, batches))) = checked.await else { break };
+        records.bytes += chunk.len() as u64;
+        records.chunks.push(chunk);
         records.batches.extend(batches);
         records.end = records.batches.last().map(|batch| batch.header().next_offset());
         let Some(end) = records.end.filter(|end| *end > from) else { break };
@@ -172,22 +175,22 @@ fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Bo
 
 /// Returns whether these offsets have no batch. A cold read is also empty if its segment has just been replaced. Blocks.
 fn is_gap(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> bool {
-    plan(hosted, from, limits).is_some_and(|plan| plan.load().is_ok_and(|pieces| pieces.is_empty()))
+    plan(hosted, from, limits).is_some_and(|plan| plan.load().is_ok_and(|chunks| chunks.is_empty()))
 }
 
 /// Checks a copy of the batches from an offset on: the upload may become the only one. Damage alerts the scrubber.
-pub(in crate::logs::remote) fn check_piece(
+pub(in crate::logs::remote) fn check_chunk(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
     from: Offset,
-    piece: &Bytes,
+    chunk: &Bytes,
 ) -> Option<Vec<RecordBatch>> {
     let (_, config) = partitions.hosted_with_config(hosted.key())?;
     // Without compaction, a gap is damage too, unless no other replica has anything better.
     let allows_gaps = config.cleanup_policy.compact
         || *hosted.scrutiny.lock() == Scrutiny::Off
         || !has_source(partitions, hosted);
-    let batches = verified_batches(piece.clone()).ok();
+    let batches = verified_batches(chunk.clone()).ok();
     let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));
     if batches.is_none() {
         partitions.read_checks.suspect(hosted, Some(from));
@@ -201,21 +204,21 @@ fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
     expected.any(|(offset, batch)| batch.header().base_offset > offset)
 }
 
-/// Returns the name and the content of the run with these records. `choose_span` gets the locked partition and the end of the run, and
-/// returns `None` if the run is outdated. So does this function then, or if the log cannot be read. Blocks.
+/// Returns the name and the content of the remote segment with these records. `choose_epoch_range` gets the locked partition and the end of the remote segment, and
+/// returns `None` if the remote segment is outdated. So does this function then, or if the log cannot be read. Blocks.
 pub(super) fn pack(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
     first: Offset,
     records: Records,
-    choose_span: impl FnOnce(&mut Partition, Offset) -> Option<SpanId>,
-) -> Option<(RunName, Vec<Bytes>)> {
+    choose_epoch_range: impl FnOnce(&mut Partition, Offset) -> Option<EpochRangeId>,
+) -> Option<(RemoteSegmentName, Vec<Bytes>)> {
     let end = records.end?;
     let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
     let youngest = records.youngest.or(largest.filter(|time| time.get() >= 0));
     let youngest = youngest.unwrap_or_else(|| partitions.services.peers.date());
     let mut partition = hosted.lock_briefly().ok()?;
-    let span = choose_span(&mut partition, end)?;
+    let epoch_range = choose_epoch_range(&mut partition, end)?;
     let last_epoch = partition.log().epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
     let search = partition.log().aborted_from(first);
     drop(partition);
@@ -224,9 +227,10 @@ pub(super) fn pack(
         partitions.read_checks.suspect(hosted, Some(first));
         return None;
     };
-    let run = Run { span, first, end, last_epoch, youngest, bytes: records.bytes };
-    let name = RunName { partition: hosted.key(), run };
-    let mut parts = records.pieces;
-    parts.push(RunIndex::build(&name, &records.batches, aborted).encode());
+    let remote_segment =
+        RemoteSegment { epoch_range, first, end, last_epoch, youngest, bytes: records.bytes };
+    let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
+    let mut parts = records.chunks;
+    parts.push(RemoteSegmentIndex::build(&name, &records.batches, aborted).encode());
     Some((name, parts))
 }

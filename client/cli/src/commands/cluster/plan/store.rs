@@ -15,7 +15,7 @@ const MONTH_SECONDS: f64 = 30.0 * DAY_SECONDS;
 /// The unit in which storage is sold.
 const TB: f64 = 1e12;
 /// The default of `remote.object.bytes`.
-const RUN_BYTES: f64 = 32.0 * MIB;
+const REMOTE_SEGMENT_BYTES: f64 = 32.0 * MIB;
 /// The default of `remote.backup.interval.ms`.
 const BACKUP_SECONDS: f64 = 60.0;
 /// The kept backups hold on to the writes of up to this time, beyond the retention.
@@ -88,17 +88,19 @@ impl Plan {
         Ok(())
     }
 
-    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly sweep lists all runs.
+    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly sweep lists all remote segments.
     /// The scrub reads each of them once a month, and a leader reads it before its records leave the disks.
     fn checks(&self, sheet: &mut Sheet, totals: &Totals, tail: Option<Duration>) -> Amount {
-        let new_runs = runs_per_month(totals, tail);
-        let runs = new_runs * (self.retention.0.as_secs_f64() + KEPT_SECONDS) / MONTH_SECONDS;
-        let pages = Unit::Count.of((runs / PAGE_OBJECTS).ceil() * MONTH_SECONDS / HOUR_SECONDS);
-        let reads = Unit::Count.of(runs + tail.map_or(0.0, |_| new_runs));
+        let new_remote_segments = remote_segments_per_month(totals, tail);
+        let remote_segments =
+            new_remote_segments * (self.retention.0.as_secs_f64() + KEPT_SECONDS) / MONTH_SECONDS;
+        let pages =
+            Unit::Count.of((remote_segments / PAGE_OBJECTS).ceil() * MONTH_SECONDS / HOUR_SECONDS);
+        let reads = Unit::Count.of(remote_segments + tail.map_or(0.0, |_| new_remote_segments));
         sheet.step(
             "store_checks",
             Unit::Count.of(pages.value + reads.value / READS_PER_WRITE),
-            format!("{pages} pages of listings + {reads} reads of runs ÷ {READS_PER_WRITE} (a read costs less), in 30 days"),
+            format!("{pages} pages of listings + {reads} reads of remote segments ÷ {READS_PER_WRITE} (a read costs less), in 30 days"),
         )
     }
 
@@ -117,22 +119,22 @@ impl Plan {
 /// Computes the requests of a month that write or list. Reads cost far less, and consumers that keep up cause none.
 fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Duration>) -> Amount {
     let write = totals.write;
-    let runs = Unit::Count.of(runs_per_month(totals, tail));
+    let remote_segments = Unit::Count.of(remote_segments_per_month(totals, tail));
     // In each round, every broker uploads its newest records and lists the backups, and one writes the backup.
     let per_round = 2.0 * f64::from(brokers) + 1.0;
-    let backups =
-        Unit::Count.of(MONTH_SECONDS * (per_round / BACKUP_SECONDS + write.value / RUN_BYTES));
+    let backups = Unit::Count
+        .of(MONTH_SECONDS * (per_round / BACKUP_SECONDS + write.value / REMOTE_SEGMENT_BYTES));
     sheet.step(
         "store_requests",
-        Unit::Count.of(runs.value + backups.value),
-        format!("{runs} runs + {backups} for backups, in 30 days"),
+        Unit::Count.of(remote_segments.value + backups.value),
+        format!("{remote_segments} remote segments + {backups} for backups, in 30 days"),
     )
 }
 
-fn runs_per_month(totals: &Totals, tail: Option<Duration>) -> f64 {
+fn remote_segments_per_month(totals: &Totals, tail: Option<Duration>) -> f64 {
     let rate = totals.write.value / totals.partitions.value;
-    // A run is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
-    let due = (RUN_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
+    // A remote segment is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
+    let due = (REMOTE_SEGMENT_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
     let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
     totals.partitions.value * MONTH_SECONDS / due
 }

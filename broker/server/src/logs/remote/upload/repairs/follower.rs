@@ -1,27 +1,29 @@
-//! Repairs by a follower. One that has missed an offload may have the last copy of a run that was damaged since.
+//! Repairs by a follower. One that has missed an offload may have the last copy of a remote segment that was damaged since.
 //!
-//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first checks the runs, and repairs them.
+//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first checks the remote segments, and repairs them.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::{ApiError, ReportDamage};
-use engine::metadata::{DamagedItem, SpanRange, SpanRanges};
+use engine::metadata::{DamagedItem, RemoteOffsetRange, RemoteOffsetRanges};
 use futures::FutureExt;
 use platform::{Cursor, Retries, Store, StoreError};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
-use storage::remote::{RemoteLog, Run, RunIndex, RunName, Span};
+use storage::remote::{
+    EpochRange, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
+};
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::{Repair, TICK, Uploader, report_repair, restore_run};
+use super::{Repair, TICK, Uploader, report_repair, restore_remote_segment};
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The number of attempts to read the records of one run. The follower's own copy may be damaged too.
+/// The number of attempts to read the records of one remote segment. The follower's own copy may be damaged too.
 const READ_ATTEMPTS: usize = 5;
 
 /// The pause between two of them.
@@ -43,7 +45,7 @@ pub(super) enum RepairError {
 /// The progress of a follower that keeps records before its leader's local start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::logs::remote::upload) enum FollowerRepair {
-    /// The runs before this offset wait for their check.
+    /// The remote segments before this offset wait for their check.
     Wanted(Offset),
     /// The same, after a failure that was logged.
     Delayed(Offset),
@@ -51,17 +53,16 @@ pub(in crate::logs::remote::upload) enum FollowerRepair {
     Done(Offset),
 }
 
-/// The runs of a partition that a listing has shown, in ascending order.
+/// The remote segments of a partition that a listing has shown, in ascending order.
 #[derive(Debug, Default)]
-struct Listed {
-    all: Vec<Run>,
+struct RemoteSegmentListing {
+    all: Vec<RemoteSegment>,
     /// Those whose objects have a possible length.
-    plausible: Vec<Run>,
+    plausible: Vec<RemoteSegment>,
 }
 
 impl Partitions {
-    /// Returns whether a follower must keep its records before the leader's local start for now. If so, this queues the check of their
-    /// runs. Otherwise the caller must delete them at once.
+    /// Returns whether a follower must keep its records before the leader's local start for now. If so, this queues the check of their remote segments. Otherwise the caller must delete them at once.
     pub(crate) fn keeps_for_repair(
         &self,
         hosted: &HostedPartition,
@@ -75,7 +76,7 @@ impl Partitions {
             return false;
         }
         let image = self.image();
-        // A follower in the ISR learns of an offload at once, and its leader has just read those runs.
+        // A follower in the ISR learns of an offload at once, and its leader has just read those remote segments.
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.services.node_id));
         let history = image.remote().log(hosted.key()).filter(|log| !log.is_compacted);
@@ -114,7 +115,7 @@ pub(super) async fn attempt(
     }
 }
 
-/// Uploads the local records before `up_to` whose runs are damaged, as far as this follower can.
+/// Uploads the local records before `up_to` whose remote segments are damaged, as far as this follower can.
 async fn repair(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -124,87 +125,94 @@ async fn repair(
     if !uploader.remote.bucket.takes_uploads() {
         return Err(RepairError::NoUploads);
     }
-    // A listing that begins later shows every run that this log counts.
+    // A listing that begins later shows every remote segment that this log counts.
     let Some(log) = partitions.image().remote().log(hosted.key()).cloned() else { return Ok(()) };
     let local = hosted.lock_briefly().map_err(RepairError::Partition)?.offsets();
-    let listed = list_runs(uploader, hosted, &log, local.local_start..local.end).await?;
+    let listed = list_remote_segments(uploader, hosted, &log, local.local_start..local.end).await?;
     let mut damaged =
         find_damage(uploader, hosted, &log, &listed, local.local_start..up_to).await?;
     if damaged.is_empty() {
         return Ok(());
     }
-    let found = damaged.iter().map(DamagedItem::Runs).collect();
+    let found = damaged.iter().map(DamagedItem::RemoteSegments).collect();
     let report = ReportDamage { found, cleared: Vec::new() };
     partitions.report_damage(report).await.map_err(RepairError::Controller)?;
     // The leader looks for the new names when it sees the damage end, so it must first see it begin.
     sleep(2 * TICK).await;
-    while let Some(range) = damaged.iter().min_by_key(|range| range.span.first) {
-        let Some(repair) = plan(hosted, &log, range.span, &listed.all)? else {
-            warn!(partition = %hosted.id, from = %range.span.first, "this replica cannot repair the other damaged runs: it lacks their end or the outcome of a transaction, or its records may be others");
+    while let Some(range) = damaged.iter().min_by_key(|range| range.epoch_range.first) {
+        let Some(repair) = plan(hosted, &log, range.epoch_range, &listed.all)? else {
+            warn!(partition = %hosted.id, from = %range.epoch_range.first, "this replica cannot repair the other damaged remote segments: it lacks their end or the outcome of a transaction, or its records may be others");
             break;
         };
         let mut end = repair.offsets.end;
         if let Some(name) = restore_with_retries(uploader, hosted, &repair).await? {
             report_repair(partitions, &name).await.map_err(RepairError::Controller)?;
-            end = name.run.end;
+            end = name.remote_segment.end;
         }
-        assert!(end > range.span.first, "each repair has the first damaged offset");
-        damaged.remove(range.between(range.span.first, end));
+        assert!(end > range.epoch_range.first, "each repair has the first damaged offset");
+        damaged.remove(range.between(range.epoch_range.first, end));
     }
     Ok(())
 }
 
-/// Lists the runs that count and overlap the local offsets, and at most one page of later ones.
-async fn list_runs(
+/// Lists the remote segments that count and overlap the local offsets, and at most one page of later ones.
+async fn list_remote_segments(
     uploader: &Uploader,
     hosted: &HostedPartition,
     log: &RemoteLog,
     local: Range<Offset>,
-) -> Result<Listed, StoreError> {
-    let prefix = RunName::prefix(hosted.key());
-    let mut listed = Listed::default();
+) -> Result<RemoteSegmentListing, StoreError> {
+    let prefix = RemoteSegmentName::prefix(hosted.key());
+    let mut listed = RemoteSegmentListing::default();
     let mut next = Some(Cursor::Start);
     while let Some(cursor) = next {
         let page = Retries::MANY.run(|| uploader.remote.bucket.list(&prefix, &cursor)).await?;
         for object in &page.objects {
-            let Some(name) = RunName::parse(&object.key) else { continue };
-            if log.contains(&name.run) && name.run.end > local.start {
-                listed.all.push(name.run);
-                if RunIndex::allows_length(&name, object.bytes) {
-                    listed.plausible.push(name.run);
+            let Some(name) = RemoteSegmentName::parse(&object.key) else { continue };
+            if log.contains(&name.remote_segment) && name.remote_segment.end > local.start {
+                listed.all.push(name.remote_segment);
+                if RemoteSegmentIndex::allows_length(&name, object.bytes) {
+                    listed.plausible.push(name.remote_segment);
                 }
             }
         }
-        next = page.next.filter(|_| listed.all.last().is_none_or(|run| run.first < local.end));
+        next = page.next.filter(|_| {
+            listed.all.last().is_none_or(|remote_segment| remote_segment.first < local.end)
+        });
     }
     Ok(listed)
 }
 
-/// Returns the offsets of a range that no intact run has.
+/// Returns the offsets of a range that no intact remote segment has.
 ///
-/// Reading all runs would delay each restart. So this trusts the listing, unless there is any sign of damage in the partition.
+/// Reading all remote segments would delay each restart. So this trusts the listing, unless there is any sign of damage in the partition.
 async fn find_damage(
     uploader: &Uploader,
     hosted: &HostedPartition,
     log: &RemoteLog,
-    listed: &Listed,
+    listed: &RemoteSegmentListing,
     within: Range<Offset>,
-) -> Result<SpanRanges, StoreError> {
+) -> Result<RemoteOffsetRanges, StoreError> {
     let Uploader { partitions, remote } = uploader;
     let partition = hosted.key();
-    let mut needed = SpanRanges::default();
-    for range in SpanRange::of_log(partition, log) {
-        let Span { first, end, .. } = range.span;
+    let mut needed = RemoteOffsetRanges::default();
+    for range in RemoteOffsetRange::of_log(partition, log) {
+        let EpochRange { first, end, .. } = range.epoch_range;
         needed.insert(range.between(first.max(within.start), end.min(within.end)));
     }
-    let names = Vec::from_iter(listed.plausible.iter().map(|&run| RunName { partition, run }));
-    let missing = needed.without(&names.iter().map(SpanRange::of_run).collect());
+    let names = Vec::from_iter(
+        listed
+            .plausible
+            .iter()
+            .map(|&remote_segment| RemoteSegmentName { partition, remote_segment }),
+    );
+    let missing = needed.without(&names.iter().map(RemoteOffsetRange::of_remote_segment).collect());
     let has_damage = partitions.image().remote().damage().in_log(partition, log).next().is_some();
     if missing.is_empty() && !has_damage {
         return Ok(missing);
     }
     for name in names {
-        let range = SpanRange::of_run(&name);
+        let range = RemoteOffsetRange::of_remote_segment(&name);
         let verify = || remote.verify(partitions, ObjectName::Run(name)).boxed();
         if needed.overlaps(range) && Retries::MANY.run(verify).await? == Integrity::Intact {
             needed.remove(range);
@@ -213,25 +221,27 @@ async fn find_damage(
     Ok(needed)
 }
 
-/// Returns the repair of the first run with damaged offsets, or `None` if this follower is not sure to have its records.
+/// Returns the repair of the first remote segment with damaged offsets, or `None` if this follower is not sure to have its records.
 fn plan(
     hosted: &HostedPartition,
     log: &RemoteLog,
-    damaged: Span,
-    listed: &[Run],
+    damaged: EpochRange,
+    listed: &[RemoteSegment],
 ) -> Result<Option<Repair>, RepairError> {
     let partition = hosted.lock_briefly().map_err(RepairError::Partition)?;
     let local = partition.offsets();
-    // The index of a run names the aborted transactions, so their outcome must be known.
+    // The index of a remote segment names the aborted transactions, so their outcome must be known.
     let usable_end = partition.common_end_with_store(log, listed).min(local.last_stable);
-    let (earlier, later) =
-        listed.split_at(listed.partition_point(|run| run.first <= damaged.first));
-    let old = earlier.last().copied().filter(|run| damaged.first < run.end);
+    let (earlier, later) = listed
+        .split_at(listed.partition_point(|remote_segment| remote_segment.first <= damaged.first));
+    let old = earlier.last().copied().filter(|remote_segment| damaged.first < remote_segment.end);
     let offsets = match old {
         // Readers would not prefer a repair that ends before the damaged object does.
-        Some(run) => run.first.max(local.local_start)..run.end,
+        Some(remote_segment) => remote_segment.first.max(local.local_start)..remote_segment.end,
         None => {
-            let gap_end = later.first().map_or(damaged.end, |run| run.first.min(damaged.end));
+            let gap_end = later
+                .first()
+                .map_or(damaged.end, |remote_segment| remote_segment.first.min(damaged.end));
             damaged.first..gap_end.min(usable_end)
         }
     };
@@ -239,20 +249,20 @@ fn plan(
         return Ok(None);
     }
     let truncations = partition.log().truncations();
-    Ok(Some(Repair { truncations, span: damaged.id, offsets, old }))
+    Ok(Some(Repair { truncations, epoch_range: damaged.id, offsets, old }))
 }
 
 async fn restore_with_retries(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
     repair: &Repair,
-) -> Result<Option<RunName>, StoreError> {
+) -> Result<Option<RemoteSegmentName>, StoreError> {
     for _ in 0..READ_ATTEMPTS {
-        if let Some(name) = restore_run(uploader, hosted, repair).await? {
+        if let Some(name) = restore_remote_segment(uploader, hosted, repair).await? {
             return Ok(Some(name));
         }
         sleep(READ_PAUSE).await;
     }
-    warn!(partition = %hosted.id, from = %repair.offsets.start, "this replica cannot read its copy of a damaged run");
+    warn!(partition = %hosted.id, from = %repair.offsets.start, "this replica cannot read its copy of a damaged remote segment");
     Ok(None)
 }

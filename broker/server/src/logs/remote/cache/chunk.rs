@@ -1,4 +1,4 @@
-//! A piece: consecutive batches of a run, which one request has loaded.
+//! A chunk: consecutive batches of a remote segment, which one request has loaded.
 
 use std::ops::Range;
 
@@ -7,7 +7,7 @@ use engine::partition::RemotePlan;
 use protocol::batch::batches;
 use protocol::ids::Offset;
 use storage::log::ReadLimits;
-use storage::remote::{Run, RunIndex, verified_batches};
+use storage::remote::{RemoteSegment, RemoteSegmentIndex, verified_batches};
 use storage::segment::txn_index::AbortedTransaction;
 
 use crate::logs::reads::Chunk;
@@ -17,7 +17,7 @@ const MARK_BYTES: usize = 16 << 10;
 
 /// Batches whose checksums are correct.
 #[derive(Debug)]
-pub(super) struct Piece {
+pub(super) struct CachedChunk {
     bytes: Bytes,
     /// The base offsets and positions of some batches after the first.
     marks: Vec<(Offset, usize)>,
@@ -25,19 +25,19 @@ pub(super) struct Piece {
     aborted: Vec<AbortedTransaction>,
 }
 
-/// The place of a piece in its run.
+/// The place of a chunk in its remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Extent {
-    /// The offsets for which the index leads to this piece.
+    /// The offsets for which the index leads to this chunk.
     pub(super) offsets: Range<Offset>,
     pub(super) positions: Range<u64>,
 }
 
-impl Piece {
+impl CachedChunk {
     /// Checks the bytes that the store has returned for an extent. An error describes the damage.
     pub(super) fn verify(
         bytes: Bytes,
-        (run, index): (&Run, &RunIndex),
+        (remote_segment, index): (&RemoteSegment, &RemoteSegmentIndex),
         extent: &Extent,
     ) -> Result<Self, String> {
         if bytes.len() as u64 != extent.bytes() {
@@ -48,7 +48,7 @@ impl Piece {
         let Range { start, end: limit } = extent.offsets;
         let begins_within = all.first().is_some_and(|it| it.header().next_offset() > start);
         let end = all.last().map_or(start, |it| it.header().next_offset());
-        if !begins_within || end > limit || (limit == run.end && end < limit) {
+        if !begins_within || end > limit || (limit == remote_segment.end && end < limit) {
             return Err(format!("the batches do not have the offsets from {start} to {limit}"));
         }
         let (mut marks, mut position, mut marked) = (Vec::new(), 0, 0);
@@ -106,15 +106,22 @@ impl Piece {
 }
 
 impl Extent {
-    /// Returns the extent of all batches of a run.
-    pub(super) fn whole(run: &Run) -> Self {
-        Self { offsets: run.first..run.end, positions: 0..run.bytes }
+    /// Returns the extent of all batches of a remote segment.
+    pub(super) fn whole(remote_segment: &RemoteSegment) -> Self {
+        Self {
+            offsets: remote_segment.first..remote_segment.end,
+            positions: 0..remote_segment.bytes,
+        }
     }
 
     /// Returns the extent between two positions that the index knows.
-    pub(super) fn between(run: &Run, index: &RunIndex, positions: Range<u64>) -> Self {
+    pub(super) fn between(
+        remote_segment: &RemoteSegment,
+        index: &RemoteSegmentIndex,
+        positions: Range<u64>,
+    ) -> Self {
         let first_offset_at = |position: u64| {
-            let (mut low, mut high) = (run.first, run.end);
+            let (mut low, mut high) = (remote_segment.first, remote_segment.end);
             while low < high {
                 let middle = Offset(low.get().midpoint(high.get() - 1));
                 if index.range(middle, 1).start < position {

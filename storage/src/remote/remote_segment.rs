@@ -1,23 +1,23 @@
-//! A run: an object with consecutive batches of one partition. Its name has all that retention and searches need, so a listing is the index.
+//! A remote segment: an object with consecutive batches of one partition. Its name has all that retention and searches need, so a listing is the index.
 //!
 //! ```text
-//! runs/<topic id>/<partition>/<first offset>_<end offset>_<span's epoch>_<span's number>_<last epoch>_<youngest>_<bytes>
+//! remote-segments/<topic id>/<partition>/<first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<youngest>_<bytes>
 //! ```
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use uuid::Uuid;
 
-/// The beginning of the keys of all runs.
-pub const RUNS_PREFIX: &str = "runs/";
+/// The beginning of the keys of all remote segments.
+pub const REMOTE_SEGMENTS_PREFIX: &str = "remote-segments/";
 
-/// A length that no run reaches, so that sums of lengths cannot overflow.
+/// A length that no remote segment reaches, so that sums of lengths cannot overflow.
 const BYTES_LIMIT: u64 = 1 << 40;
 
-/// The description of a run.
+/// The description of a remote segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Run {
-    /// The span that it belongs to.
-    pub span: SpanId,
+pub struct RemoteSegment {
+    /// The epoch range that it belongs to.
+    pub epoch_range: EpochRangeId,
     /// Its first offset. Its first batch may begin earlier, or later.
     pub first: Offset,
     /// The offset after its last batch.
@@ -30,67 +30,73 @@ pub struct Run {
     pub bytes: u64,
 }
 
-/// Identifies a [span](super::Span).
+/// Identifies an [epoch range](super::EpochRange).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SpanId {
+pub struct EpochRangeId {
     /// The epoch of the leader that uploads it. No later leader can extend it.
     pub epoch: LeaderEpoch,
     /// A random number, because a copy of the cluster reaches the same epochs with other records. In a compacted log, its upper half
-    /// is the number of the span's [generation](super::Generation).
+    /// is the number of the epoch range's [generation](super::Generation).
     pub number: u64,
 }
 
-impl SpanId {
-    /// Returns the id of a span of a compacted log.
+impl EpochRangeId {
+    /// Returns the id of an epoch range of a compacted log.
     pub fn in_generation(epoch: LeaderEpoch, generation: u32, random: u64) -> Self {
         Self { epoch, number: (u64::from(generation) << 32) | (random & u64::from(u32::MAX)) }
     }
 
-    /// Returns the number of the span's generation. It has a meaning only in a compacted log.
+    /// Returns the number of the epoch range's generation. It has a meaning only in a compacted log.
     pub fn generation(self) -> u32 {
         (self.number >> 32) as u32
     }
 }
 
-/// The name of a run in the store.
+/// The name of a remote segment in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunName {
+pub struct RemoteSegmentName {
     /// The topic id and the index of its partition.
     pub partition: (TopicId, PartitionIndex),
-    /// The run.
-    pub run: Run,
+    /// The remote segment.
+    pub remote_segment: RemoteSegment,
 }
 
-impl RunName {
-    /// Returns the beginning of the keys of a partition's runs.
+impl RemoteSegmentName {
+    /// Returns the beginning of the keys of a partition's remote segments.
     pub fn prefix((topic, index): (TopicId, PartitionIndex)) -> String {
-        format!("{RUNS_PREFIX}{}/{index}/", topic.0.simple())
+        format!("{REMOTE_SEGMENTS_PREFIX}{}/{index}/", topic.0.simple())
     }
 
-    /// Returns a string that sorts just before the keys of a partition's runs that begin at this offset or later.
+    /// Returns a string that sorts just before the keys of a partition's remote segments that begin at this offset or later.
     pub fn key_before(partition: (TopicId, PartitionIndex), first: Offset) -> String {
         format!("{}{:020}", Self::prefix(partition), first.get())
     }
 
     /// Returns the key of the object.
     pub fn key(&self) -> String {
-        let Run { span: SpanId { epoch, number }, first, end, last_epoch, youngest, bytes } =
-            self.run;
+        let RemoteSegment {
+            epoch_range: EpochRangeId { epoch, number },
+            first,
+            end,
+            last_epoch,
+            youngest,
+            bytes,
+        } = self.remote_segment;
         let (prefix, first, youngest) = (Self::prefix(self.partition), first.get(), youngest.get());
         format!("{prefix}{first:020}_{end}_{epoch}_{number:016x}_{last_epoch}_{youngest}_{bytes}")
     }
 
     /// Parses a key. Returns `None` unless [`Self::key`] could have returned it.
     pub fn parse(key: &str) -> Option<Self> {
-        let path = Vec::from_iter(key.strip_prefix(RUNS_PREFIX)?.split('/'));
+        let path = Vec::from_iter(key.strip_prefix(REMOTE_SEGMENTS_PREFIX)?.split('/'));
         let [topic, index, name] = path[..] else { return None };
         let fields = Vec::from_iter(name.split('_'));
         let [first, end, epoch, number, last_epoch, youngest, bytes] = fields[..] else {
             return None;
         };
         let epoch = LeaderEpoch(epoch.parse().ok()?);
-        let run = Run {
-            span: SpanId { epoch, number: u64::from_str_radix(number, 16).ok()? },
+        let remote_segment = RemoteSegment {
+            epoch_range: EpochRangeId { epoch, number: u64::from_str_radix(number, 16).ok()? },
             first: Offset(first.parse().ok()?),
             end: Offset(end.parse().ok()?),
             last_epoch: LeaderEpoch(last_epoch.parse().ok()?),
@@ -99,9 +105,10 @@ impl RunName {
         };
         let partition =
             (TopicId(Uuid::try_parse(topic).ok()?), PartitionIndex(index.parse().ok()?));
-        let is_possible =
-            Offset::ZERO <= run.first && run.first < run.end && run.bytes < BYTES_LIMIT;
-        let name = Self { partition, run };
+        let is_possible = Offset::ZERO <= remote_segment.first
+            && remote_segment.first < remote_segment.end
+            && remote_segment.bytes < BYTES_LIMIT;
+        let name = Self { partition, remote_segment };
         (is_possible && name.key() == key).then_some(name)
     }
 }
@@ -112,9 +119,12 @@ mod tests {
 
     #[test]
     fn only_the_exact_key_of_a_run_parses() {
-        let key = "runs/00000000000000000000000000000007/3/00000000000000000040_90_5_00000000000000ff_-1_1800000000000_4096";
-        let name = RunName::parse(key).expect("it is a run");
-        assert_eq!((name.run.first, name.run.end, name.run.bytes), (Offset(40), Offset(90), 4096));
+        let key = "remote-segments/00000000000000000000000000000007/3/00000000000000000040_90_5_00000000000000ff_-1_1800000000000_4096";
+        let name = RemoteSegmentName::parse(key).expect("it is a remote segment");
+        assert_eq!(
+            (name.remote_segment.first, name.remote_segment.end, name.remote_segment.bytes),
+            (Offset(40), Offset(90), 4096)
+        );
         assert_eq!(name.key(), key);
         let changes = [
             ("_4096", "_4096.bak"),
@@ -124,7 +134,7 @@ mod tests {
             ("/3/0", "/3/-"),
         ];
         for other in changes.map(|(from, to)| key.replace(from, to)) {
-            assert_eq!(RunName::parse(&other), None, "{other}");
+            assert_eq!(RemoteSegmentName::parse(&other), None, "{other}");
         }
     }
 }

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, RecordBatch};
 use protocol::ids::Offset;
 
-/// The reason why a part of a run or a tail cannot be read.
+/// The reason why a part of a remote segment or a tail cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RunError {
+pub enum RemoteSegmentError {
     /// The object ends too early.
     #[error("the object is shorter than its name says")]
     Truncated,
@@ -14,7 +14,7 @@ pub enum RunError {
     #[error("the object's checksum is wrong")]
     Checksum,
     /// The index is damaged.
-    #[error("the run's index is damaged: {0}")]
+    #[error("the remote segment's index is damaged: {0}")]
     Index(&'static str),
     /// The directory is damaged.
     #[error("the tail's directory is damaged: {0}")]
@@ -31,24 +31,24 @@ pub enum RunError {
     },
     /// The index does not match the name of its object.
     #[error("the object holds another run than its name says")]
-    OtherRun,
+    OtherSegment,
     /// A batch is damaged or incomplete.
     #[error(transparent)]
     Batch(#[from] BatchError),
     /// The offsets of a batch do not follow those of the one before it.
-    #[error("the run's batch at offset {0} is out of order")]
+    #[error("the remote segment's batch at offset {0} is out of order")]
     OutOfOrder(Offset),
 }
 
 /// Splits bytes into batches. These must be whole, and have valid checksums and ascending offsets.
-pub fn verified_batches(mut bytes: Bytes) -> Result<Vec<RecordBatch>, RunError> {
+pub fn verified_batches(mut bytes: Bytes) -> Result<Vec<RecordBatch>, RemoteSegmentError> {
     let (mut batches, mut end) = (Vec::new(), Offset::ZERO);
     while !bytes.is_empty() {
         let batch = RecordBatch::take(&mut bytes)?;
         batch.verify_crc()?;
         let header = batch.header();
         if header.base_offset < end || header.next_offset() <= header.base_offset {
-            return Err(RunError::OutOfOrder(header.base_offset));
+            return Err(RemoteSegmentError::OutOfOrder(header.base_offset));
         }
         end = header.next_offset();
         batches.push(batch);

@@ -1,4 +1,4 @@
-//! The index of a run, which follows its batches in the same object. `FORMAT.md` has the layout.
+//! The index of a remote segment, which follows its batches in the same object. `FORMAT.md` has the layout.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use protocol::batch::{HEADER_LEN, RecordBatch};
 use protocol::ids::{Offset, TimestampMs};
 
-use super::{RunError, RunName};
+use super::{RemoteSegmentError, RemoteSegmentName};
 use crate::segment::txn_index::{AbortedTransaction, TxnIndex};
 
 const MAGIC: &[u8; 4] = b"SWR1";
@@ -18,12 +18,12 @@ const PLAIN: u8 = 0;
 const FIXED_LEN: u64 = 66;
 /// The minimum size of each block but the last.
 const BLOCK_BYTES: u64 = 64 << 10;
-const TRUNCATED: RunError = RunError::Index("it is truncated");
+const TRUNCATED: RemoteSegmentError = RemoteSegmentError::Index("it is truncated");
 
-/// The positions, the timestamps and the aborted transactions of a run.
+/// The positions, the timestamps and the aborted transactions of a remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RunIndex {
-    name: RunName,
+pub struct RemoteSegmentIndex {
+    name: RemoteSegmentName,
     /// The CRC-32 of all batches. Their own checksums omit their offsets and leader epochs.
     batches_crc: u32,
     /// They ascend, and together have all batches.
@@ -40,10 +40,10 @@ struct Block {
     largest: TimestampMs,
 }
 
-impl RunIndex {
-    /// Indexes the batches of a run. `aborted` has the aborted transactions that overlap it, even if their markers lie beyond it.
+impl RemoteSegmentIndex {
+    /// Indexes the batches of a remote segment. `aborted` has the aborted transactions that overlap it, even if their markers lie beyond it.
     pub fn build(
-        name: &RunName,
+        name: &RemoteSegmentName,
         batches: &[RecordBatch],
         aborted: Vec<AbortedTransaction>,
     ) -> Self {
@@ -61,25 +61,26 @@ impl RunIndex {
     }
 
     /// Checks that these bytes are the whole, intact object with this name.
-    pub fn verify(name: &RunName, object: &[u8]) -> Result<(), RunError> {
-        let (batches, index) =
-            object.split_at_checked(name.run.bytes as usize).ok_or(RunError::Truncated)?;
+    pub fn verify(name: &RemoteSegmentName, object: &[u8]) -> Result<(), RemoteSegmentError> {
+        let (batches, index) = object
+            .split_at_checked(name.remote_segment.bytes as usize)
+            .ok_or(RemoteSegmentError::Truncated)?;
         if Self::decode(name, index)?.batches_crc != crc32fast::hash(batches) {
-            return Err(RunError::Checksum);
+            return Err(RemoteSegmentError::Checksum);
         }
         Ok(())
     }
 
-    /// Returns whether the object of a run can have this length.
-    pub fn allows_length(name: &RunName, length: u64) -> bool {
-        let index_bytes = length.saturating_sub(name.run.bytes);
+    /// Returns whether the object of a remote segment can have this length.
+    pub fn allows_length(name: &RemoteSegmentName, length: u64) -> bool {
+        let index_bytes = length.saturating_sub(name.remote_segment.bytes);
         (FIXED_LEN..=Self::bytes_max(name)).contains(&index_bytes)
     }
 
-    /// Returns an upper bound for the length of a run's encoded index.
-    pub fn bytes_max(name: &RunName) -> u64 {
-        let blocks = name.run.bytes / BLOCK_BYTES + 1;
-        let batches = name.run.bytes / HEADER_LEN as u64;
+    /// Returns an upper bound for the length of a remote segment's encoded index.
+    pub fn bytes_max(name: &RemoteSegmentName) -> u64 {
+        let blocks = name.remote_segment.bytes / BLOCK_BYTES + 1;
+        let batches = name.remote_segment.bytes / HEADER_LEN as u64;
         FIXED_LEN + blocks * Block::LEN as u64 + batches * AbortedTransaction::LEN as u64
     }
 
@@ -96,9 +97,10 @@ impl RunIndex {
     }
 
     /// Parses the bytes that follow the batches in the object with this name.
-    pub fn decode(name: &RunName, bytes: &[u8]) -> Result<Self, RunError> {
+    pub fn decode(name: &RemoteSegmentName, bytes: &[u8]) -> Result<Self, RemoteSegmentError> {
         let rest = checked_body(bytes)?;
-        let rest = rest.strip_prefix(identity(name).as_slice()).ok_or(RunError::OtherRun)?;
+        let rest =
+            rest.strip_prefix(identity(name).as_slice()).ok_or(RemoteSegmentError::OtherSegment)?;
         let (batches_crc, rest) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
         let batches_crc = u32::from_be_bytes(*batches_crc);
         let (count, rest) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
@@ -106,18 +108,18 @@ impl RunIndex {
         let (blocks, rest) = rest.split_at_checked(length).ok_or(TRUNCATED)?;
         let fields = blocks.as_chunks::<8>().0;
         let blocks = Vec::from_iter(fields.as_chunks::<3>().0.iter().map(Block::from_fields));
-        let aborted = TxnIndex::parse(name.run.first, rest)
-            .map_err(|_| RunError::Index("an aborted transaction is invalid"))?;
+        let aborted = TxnIndex::parse(name.remote_segment.first, rest)
+            .map_err(|_| RemoteSegmentError::Index("an aborted transaction is invalid"))?;
         let index = Self { name: *name, batches_crc, blocks, aborted: aborted.entries().to_vec() };
         let ascends = |(at, block): (usize, &Block)| {
             let (offset, position) = index.start_of(at);
             offset < block.end && position < block.end_position
         };
         if !index.blocks.iter().enumerate().all(ascends) {
-            return Err(RunError::Index("its blocks do not ascend"));
+            return Err(RemoteSegmentError::Index("its blocks do not ascend"));
         }
-        if index.start_of(index.blocks.len()).1 != name.run.bytes {
-            return Err(RunError::OtherRun);
+        if index.start_of(index.blocks.len()).1 != name.remote_segment.bytes {
+            return Err(RemoteSegmentError::OtherSegment);
         }
         Ok(index)
     }
@@ -128,7 +130,7 @@ impl RunIndex {
         let first = self.blocks.partition_point(|block| block.end <= from);
         let (_, start) = self.start_of(first);
         let mut ends = self.blocks[first..].iter().map(|block| block.end_position);
-        start..ends.find(|end| end - start >= bytes).unwrap_or(self.name.run.bytes)
+        start..ends.find(|end| end - start >= bytes).unwrap_or(self.name.remote_segment.bytes)
     }
 
     /// Returns the first offset of the first block with a timestamp of at least `time`.
@@ -153,7 +155,7 @@ impl RunIndex {
     /// Returns the offset and the position after the first `blocks` blocks.
     fn start_of(&self, blocks: usize) -> (Offset, u64) {
         let before = self.blocks[..blocks].last();
-        before.map_or((self.name.run.first, 0), |block| (block.end, block.end_position))
+        before.map_or((self.name.remote_segment.first, 0), |block| (block.end, block.end_position))
     }
 }
 
@@ -188,7 +190,7 @@ fn blocks_of(batches: &[RecordBatch]) -> Vec<Block> {
     blocks
 }
 
-/// Keeps the transactions that have one of these batches, so that the size of a run limits that of its index.
+/// Keeps the transactions that have one of these batches, so that the size of a remote segment limits that of its index.
 fn with_batches(
     mut aborted: Vec<AbortedTransaction>,
     batches: &[RecordBatch],
@@ -205,27 +207,33 @@ fn with_batches(
 }
 
 /// Returns the fields that tie an index to its object.
-fn identity(&RunName { partition: (topic, index), run }: &RunName) -> Vec<u8> {
+fn identity(
+    &RemoteSegmentName { partition: (topic, index), remote_segment }: &RemoteSegmentName,
+) -> Vec<u8> {
     let mut bytes = topic.0.as_bytes().to_vec();
     bytes.extend(index.get().to_be_bytes());
-    bytes.extend(run.span.epoch.get().to_be_bytes());
-    bytes.extend(run.span.number.to_be_bytes());
-    bytes.extend(run.first.get().to_be_bytes());
-    bytes.extend(run.end.get().to_be_bytes());
+    bytes.extend(remote_segment.epoch_range.epoch.get().to_be_bytes());
+    bytes.extend(remote_segment.epoch_range.number.to_be_bytes());
+    bytes.extend(remote_segment.first.get().to_be_bytes());
+    bytes.extend(remote_segment.end.get().to_be_bytes());
     bytes
 }
 
 /// Checks the magic, the checksum, the version and the transformation, and returns the rest.
-fn checked_body(bytes: &[u8]) -> Result<&[u8], RunError> {
-    let rest = bytes.strip_prefix(MAGIC.as_slice()).ok_or(RunError::Index("it lacks its magic"))?;
+fn checked_body(bytes: &[u8]) -> Result<&[u8], RemoteSegmentError> {
+    let rest = bytes
+        .strip_prefix(MAGIC.as_slice())
+        .ok_or(RemoteSegmentError::Index("it lacks its magic"))?;
     let (crc, body) = rest.split_first_chunk::<4>().ok_or(TRUNCATED)?;
     if crc32fast::hash(body) != u32::from_be_bytes(*crc) {
-        return Err(RunError::Index("its checksum is wrong"));
+        return Err(RemoteSegmentError::Index("its checksum is wrong"));
     }
     match body {
         [VERSION, PLAIN, rest @ ..] => Ok(rest),
-        &[VERSION, number, ..] => Err(RunError::Unsupported { what: "transformation", number }),
-        &[number, _, ..] => Err(RunError::Unsupported { what: "version", number }),
+        &[VERSION, number, ..] => {
+            Err(RemoteSegmentError::Unsupported { what: "transformation", number })
+        }
+        &[number, _, ..] => Err(RemoteSegmentError::Unsupported { what: "version", number }),
         _ => Err(TRUNCATED),
     }
 }
