@@ -609,13 +609,13 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodForeignBackup"}', value: 1}]}
 
-  - name: one sweep fails, and later all do
+  - name: one garbage collection fails, and later all do
     interval: 1m
     input_series:
-      - {series: 'sapwood_remote_failed_sweeps{job="sapwood", instance="a"}', values: 1x19 3x39}
+      - {series: 'sapwood_remote_failed_garbage_collections{job="sapwood", instance="a"}', values: 1x19 3x39}
     promql_expr_test:
       - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSweepFailing"}', value: 1}]}
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGarbageCollectionFailing"}', value: 1}]}
 
   - name: a run is repaired, and later one is lost
     interval: 1m

@@ -516,14 +516,14 @@ groups:
           description: No records are deleted there, so it grows. Run `sapwood cluster backups` to see the other cluster.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodforeignbackup{{ end }}'
 
-      - alert: SapwoodSweepFailing
-        expr: max by (job, namespace, cluster) (sapwood_remote_failed_sweeps) > 2
+      - alert: SapwoodGarbageCollectionFailing
+        expr: max by (job, namespace, cluster) (sapwood_remote_failed_garbage_collections) > 2
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The sweep of the object store keeps failing
+          summary: The garbage collection of the object store keeps failing
           description: No records are deleted there, so it grows. The log of the live broker with the lowest id has the reason.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodsweepfailing{{ end }}'
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgarbagecollectionfailing{{ end }}'
 
       - alert: SapwoodRemoteRecordsMissing
         expr: max by (job, namespace, cluster) (sapwood_remote_damaged_partitions) > 0

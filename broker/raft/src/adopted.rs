@@ -69,7 +69,7 @@ impl Adopted {
 
     /// Returns whether it comes from a backup. The metadata of Kafka has no chains of backups.
     pub fn is_restored(&self) -> bool {
-        self.image.remote().last_round().is_some()
+        self.image.remote().last_generation().is_some()
     }
 
     /// Stores the metadata durably in a metadata dir, which must have the directory of the log.

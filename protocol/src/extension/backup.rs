@@ -39,10 +39,10 @@ messages! {
         step: i8,
         /// A random number, which all steps of one attempt share.
         attempt: i64,
-        /// The chain, in the last step.
-        chain: Uuid,
-        /// A round that the broker's metadata must have.
-        round: i64,
+        /// The incremental series, in the last step.
+        series: Uuid,
+        /// A backup generation that the broker's metadata must have.
+        backup_generation: i64,
     }
 
     /// Lets the foreign backups expire like this cluster's own, because their clusters are gone.

@@ -13,9 +13,9 @@ mod pipelines;
 mod queue;
 mod registry;
 mod store;
-mod tail;
 mod trash;
 mod trim;
+mod unread_records;
 
 use bytes::Bytes;
 use uuid::Uuid;
@@ -43,9 +43,11 @@ pub use self::registry::{
     SchemaLogPart,
 };
 pub use self::store::{DescribeStore, DescribeUploads, PartitionUploads, ProbeStore, StoreState};
-pub use self::tail::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
+pub use self::unread_records::{
+    CommittedOffsets, DescribeUnreadRecords, FirstUnread, PartitionUnreadRecords, UnreadRecords,
+};
 use crate::ApiKey;
 use crate::fields::Field;
 pub use crate::link::{ChangeLink, CoordinateSwitch, DefineLink, DescribeLinks, ImportUsers};
@@ -73,7 +75,7 @@ macro_rules! with_extensions {
             TrimToBudget = 10_115 => ();
             FreeSpace = 10_116 => Vec<NewStart>;
             QueryConsole = 10_117 => Option<Bytes>;
-            DescribeTails = 10_118 => Vec<PartitionTails>;
+            DescribeUnreadRecords = 10_118 => Vec<PartitionUnreadRecords>;
             DescribePipelines = 10_119 => Pipelines;
             ListBackups = 10_120 => Vec<ListedBackup>;
             ClaimBackups = 10_121 => ();

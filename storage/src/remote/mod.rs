@@ -2,19 +2,19 @@
 //!
 //! Each object is written once, and a name never stands for two contents. This module does no I/O.
 
+mod incremental_segment;
+mod incremental_segment_directory;
 mod remote_log;
 mod remote_segment;
 mod remote_segment_error;
 mod remote_segment_index;
-mod tail;
-mod tail_directory;
 
+pub use incremental_segment::{INCREMENTAL_SEGMENTS_PREFIX, IncrementalSegmentName, SliceSequence};
+pub use incremental_segment_directory::{IncrementalSegmentDirectory, IncrementalSlice};
 pub use remote_log::{EpochRange, Generation, RemoteLog, RemoteUpdate};
 pub use remote_segment::{EpochRangeId, REMOTE_SEGMENTS_PREFIX, RemoteSegment, RemoteSegmentName};
 pub use remote_segment_error::{RemoteSegmentError, verified_batches};
 pub use remote_segment_index::RemoteSegmentIndex;
-pub use tail::{Series, TAILS_PREFIX, TailName};
-pub use tail_directory::{TailDirectory, TailSlice};
 
 #[cfg(test)]
 mod tests;

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_exact_key_of_a_run_parses() {
+    fn only_the_exact_key_of_a_remote_segment_parses() {
         let key = "remote-segments/00000000000000000000000000000007/3/00000000000000000040_90_5_00000000000000ff_-1_1800000000000_4096";
         let name = RemoteSegmentName::parse(key).expect("it is a remote segment");
         assert_eq!(

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::batch::{BatchError, RecordBatch};
 use protocol::ids::Offset;
 
-/// The reason why a part of a remote segment or a tail cannot be read.
+/// The reason why a part of a remote segment or an incremental segment cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteSegmentError {
     /// The object ends too early.
@@ -17,7 +17,7 @@ pub enum RemoteSegmentError {
     #[error("the remote segment's index is damaged: {0}")]
     Index(&'static str),
     /// The directory is damaged.
-    #[error("the tail's directory is damaged: {0}")]
+    #[error("the incremental segment's directory is damaged: {0}")]
     Directory(&'static str),
     /// A newer release wrote the object.
     #[error(

@@ -1,4 +1,4 @@
-//! Tests of the content of remote segments and tails.
+//! Tests of the content of remote segments and incremental segments.
 
 use bytes::Bytes;
 use protocol::batch::{BatchBuilder, BatchError, BatchOptions, RecordBatch};
@@ -107,7 +107,7 @@ fn an_index_belongs_to_one_name() {
 }
 
 #[test]
-fn a_run_of_a_newer_release_is_refused_by_name() {
+fn a_remote_segment_of_a_newer_release_is_refused_by_name() {
     let (name, index) = small();
     for (at, what) in [(8, "version"), (9, "transformation")] {
         let mut bytes = index.encode().to_vec();
@@ -118,7 +118,7 @@ fn a_run_of_a_newer_release_is_refused_by_name() {
 }
 
 #[test]
-fn damage_is_detected_and_a_forged_index_stays_within_its_run() {
+fn damage_is_detected_and_a_forged_index_stays_within_its_remote_segment() {
     let batches = Vec::from_iter((0..3).map(|offset| batch(offset, 9, 70_000)));
     let name = name_of(&batches);
     let intact = RemoteSegmentIndex::build(&name, &batches, vec![aborted(9, 0, 5)]).encode();
@@ -168,7 +168,7 @@ fn a_range_has_whole_batches_from_shortly_before_the_wanted_one() {
 }
 
 #[test]
-fn an_index_keeps_only_the_transactions_with_batches_in_its_run() {
+fn an_index_keeps_only_the_transactions_with_batches_in_its_remote_segment() {
     let batches = Vec::from_iter((10..20).map(|offset| batch(offset, offset, 0)));
     let name = name_of(&batches);
     let own = Vec::from_iter((10..20).map(|offset| aborted(offset, offset, offset + 10)));
@@ -195,16 +195,20 @@ fn incomplete_damaged_and_repeated_batches_are_refused() {
     assert_eq!(repeated, Err(RemoteSegmentError::OutOfOrder(Offset(1))));
 }
 
-fn directory() -> TailDirectory {
-    let slice = |(topic, index), series, (first, end), (position, bytes)| TailSlice {
-        partition: (TopicId(Uuid::from_u128(topic)), PartitionIndex(index)),
-        series,
-        first: Offset(first),
-        end: Offset(end),
-        position,
-        bytes,
-    };
-    TailDirectory(vec![slice((7, 3), 255, (40, 42), (0, 138)), slice((8, 0), 1, (5, 9), (138, 0))])
+fn directory() -> IncrementalSegmentDirectory {
+    let slice =
+        |(topic, index), slice_sequence, (first, end), (position, bytes)| IncrementalSlice {
+            partition: (TopicId(Uuid::from_u128(topic)), PartitionIndex(index)),
+            slice_sequence,
+            first: Offset(first),
+            end: Offset(end),
+            position,
+            bytes,
+        };
+    IncrementalSegmentDirectory(vec![
+        slice((7, 3), 255, (40, 42), (0, 138)),
+        slice((8, 0), 1, (5, 9), (138, 0)),
+    ])
 }
 
 /// Every later release must read these bytes.
@@ -221,7 +225,7 @@ fn the_encoding_of_a_directory_is_stable() {
     let encoded = directory().encode();
     let hex = String::from_iter(encoded.iter().map(|byte| format!("{byte:02x}")));
     assert_eq!(hex, golden.concat().replace(' ', ""));
-    assert_eq!(TailDirectory::decode(&encoded), Ok(directory()));
+    assert_eq!(IncrementalSegmentDirectory::decode(&encoded), Ok(directory()));
 }
 
 #[test]
@@ -233,10 +237,10 @@ fn a_damaged_a_newer_and_an_impossible_directory_are_refused() {
         bytes
     };
     for at in 0..intact.len() {
-        assert!(TailDirectory::decode(&intact[..at]).is_err(), "cut at {at}");
-        assert!(TailDirectory::decode(&changed(at)).is_err(), "changed at {at}");
+        assert!(IncrementalSegmentDirectory::decode(&intact[..at]).is_err(), "cut at {at}");
+        assert!(IncrementalSegmentDirectory::decode(&changed(at)).is_err(), "changed at {at}");
     }
-    let forged = |at| TailDirectory::decode(&with_valid_checksum(changed(at)));
+    let forged = |at| IncrementalSegmentDirectory::decode(&with_valid_checksum(changed(at)));
     assert_eq!(forged(8), Err(RemoteSegmentError::Unsupported { what: "version", number: 0x80 }));
     assert_eq!(
         forged(9),

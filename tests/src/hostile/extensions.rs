@@ -78,7 +78,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     ),
     (ApiKey::FreeSpace, &[field("replica", INT32), field("partitions", array_of::<()>(NEW_START))]),
     (ApiKey::QueryConsole, &[field("question", Kind::Bytes)]),
-    (ApiKey::DescribeTails, &[field("partitions", array_of::<()>(OFFSETS))]),
+    (ApiKey::DescribeUnreadRecords, &[field("partitions", array_of::<()>(OFFSETS))]),
     (ApiKey::DescribePipelines, &[field("topics", array(STRING))]),
     (ApiKey::ListBackups, &[]),
     (ApiKey::ClaimBackups, &[field("keys", array(STRING)), field("accepts_loss", BYTE)]),

@@ -80,7 +80,7 @@ pub(super) struct Upload {
 /// A kind of requests that can be held up before they take effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Gate {
-    /// The listing of all remote segments, with which a sweep begins.
+    /// The listing of all remote segments, with which a garbage collection begins.
     ListingOfRemoteSegments,
     /// The PUT of a backup.
     Backup,
@@ -392,7 +392,7 @@ impl Store for Access {
             Cursor::After(key) if paging.seeks => key.clone(),
             Cursor::Start | Cursor::After(_) => prefix.to_owned(),
         };
-        // Only its first page counts as the beginning of a sweep.
+        // Only its first page counts as the beginning of a garbage collection.
         let place = if *from == Cursor::Start { prefix.to_owned() } else { after.clone() };
         let owned = prefix.to_owned();
         let list = move |objects: &mut Objects| {

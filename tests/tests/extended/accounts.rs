@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client::admin::{NewTopic, Resource};
 use client::producer::Record;
-use protocol::extension::{CommittedOffsets, DescribeBacklogs, DescribeTails, ListClients};
+use protocol::extension::{CommittedOffsets, DescribeBacklogs, DescribeUnreadRecords, ListClients};
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -336,7 +336,7 @@ async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node()
     let it = Fixture::start(1, &GUARDED).await;
     let offsets = (0..1_000_000).collect();
     let partitions = vec![CommittedOffsets { topic: LOGS.into(), partition: 0, offsets }];
-    let refused = it.ada().call(0, &DescribeTails { partitions });
+    let refused = it.ada().call(0, &DescribeUnreadRecords { partitions });
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
     assert!(refused.content.is_none());
 }

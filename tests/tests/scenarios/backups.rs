@@ -14,7 +14,7 @@ fn consistent_backups_restore_a_possible_state() {
 
 #[test]
 #[ignore = "soak tier"]
-fn a_seed_with_a_restore_gives_the_same_run_each_time() {
+fn a_seed_with_a_restore_gives_the_same_remote_segment_each_time() {
     assert_repeatable(0, Partial(Backups));
 }
 
@@ -30,7 +30,7 @@ fn a_thousand_seeds_pass_with_a_second_cluster() {
 #[test]
 fn damaged_objects_are_repaired_or_shown() {
     judge("damaged_objects", &(0..4), Partial(DamagedObjects));
-    // The response to a repair is lost, and a sweep finds the new remote segment before the leader tries again.
+    // The response to a repair is lost, and a garbage collection finds the new remote segment before the leader tries again.
     judge("damaged_objects", &(2_260..2_261), Partial(DamagedObjects));
 }
 
@@ -38,7 +38,7 @@ fn damaged_objects_are_repaired_or_shown() {
 #[ignore = "soak tier"]
 fn five_thousand_seeds_pass_with_a_store_that_harms_objects() {
     let counts = judge("damaged_objects", &(0..5_000), Partial(DamagedObjects));
-    // Runs, tails, backups, the only copy of some records, and the last copy on a follower.
+    // Remote segments, incremental segments, backups, the only copy of some records, and the last copy on a follower.
     assert!(counts.is_none_or(|all| all.len() == 5 && all.values().all(|count| *count >= 200)));
 }
 

@@ -42,10 +42,10 @@ section! {
     /// The time for which one backup of each hour is kept, in milliseconds. Deleted records stay in the store for that time.
     /// Sapwood-specific.
     backup_keep: Ms<i64> = "remote.backup.keep.ms", "86400000", at_least(0), READ_ONLY;
-    /// The interval between sweeps, in milliseconds. A sweep deletes the objects that neither the cluster nor a backup needs.
+    /// The interval between garbage collections, in milliseconds. A garbage collection deletes the objects that neither the cluster nor a backup needs.
     /// Sapwood-specific.
-    sweep_interval: Ms<i64> = "remote.sweep.interval.ms", "3600000", at_least(1), READ_ONLY;
-    /// The time within which the sweeps read every object once, to check its content, in milliseconds. Sapwood-specific.
+    gc_interval: Ms<i64> = "remote.gc.interval.ms", "3600000", at_least(1), READ_ONLY;
+    /// The time within which the garbage collections read every object once, to check its content, in milliseconds. Sapwood-specific.
     scrub_interval: Ms<i64> = "remote.scrub.interval.ms", "2592000000", at_least(1), READ_ONLY;
     /// If true, the broker does not start without `remote.store.url`. That key enables remote storage, whatever this one says.
     system_enable: bool = "remote.log.storage.system.enable", "false", Check::Any, READ_ONLY;

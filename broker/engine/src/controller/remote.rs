@@ -31,11 +31,11 @@ pub struct RemoteProposal {
     pub update: Option<RemoteUpdate>,
 }
 
-/// A request for the next round of a chain. The reply is its number.
+/// A request for the next backup generation of an incremental series. The reply is its number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeginBackup {
-    /// The chain, which may be new.
-    pub chain: Uuid,
+    /// The incremental series, which may be new.
+    pub series: Uuid,
     /// The current time.
     pub time: TimestampMs,
 }
@@ -43,7 +43,7 @@ pub struct BeginBackup {
 /// An operator's request to treat foreign backups as this cluster's, because the other cluster is gone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClaimBackups {
-    /// The chain and the round of each backup.
+    /// The incremental series and the backup generation of each backup.
     pub backups: Vec<(Uuid, u64)>,
     /// The current time, from which they expire.
     pub time: TimestampMs,
@@ -65,7 +65,7 @@ structs! {
     ReportDamage { found, cleared }
     UpdateRemoteLogs { proposals }
     RemoteProposal { partition, leader_epoch, update }
-    BeginBackup { chain, time }
+    BeginBackup { series, time }
     ClaimBackups { backups, time }
 }
 
@@ -131,16 +131,16 @@ pub(super) fn follow_config(
 
 pub(super) fn begin_backup(request: &BeginBackup, draft: &mut Draft) -> Result<u64, ApiError> {
     check_feature(draft.image())?;
-    let round = draft.image().remote().last_number().saturating_add(1);
-    draft.add(BackupRecord { chain: request.chain, round, time: request.time });
-    Ok(round)
+    let backup_generation = draft.image().remote().last_number().saturating_add(1);
+    draft.add(BackupRecord { series: request.series, backup_generation, time: request.time });
+    Ok(backup_generation)
 }
 
 pub(super) fn claim_backups(request: &ClaimBackups, draft: &mut Draft) -> Result<(), ApiError> {
     check_feature(draft.image())?;
-    for &(chain, round) in &request.backups {
-        if !draft.image().remote().has_begun(chain, round) {
-            draft.add(BackupRecord { chain, round, time: request.time });
+    for &(series, backup_generation) in &request.backups {
+        if !draft.image().remote().has_begun(series, backup_generation) {
+            draft.add(BackupRecord { series, backup_generation, time: request.time });
         }
     }
     Ok(())

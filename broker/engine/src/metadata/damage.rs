@@ -169,7 +169,7 @@ impl FromIterator<RemoteOffsetRange> for RemoteOffsetRanges {
 pub enum DamagedItem {
     /// Offsets that no intact remote segment has.
     RemoteSegments(RemoteOffsetRange),
-    /// The key of a tail or of a backup.
+    /// The key of an incremental segment or of a backup.
     Object(String),
 }
 
@@ -207,12 +207,12 @@ impl Damage {
         &self.remote_segments
     }
 
-    /// Returns the keys of the damaged tails and backups.
+    /// Returns the keys of the damaged incremental segments and backups.
     pub fn objects(&self) -> impl Iterator<Item = &String> {
         self.objects.iter().map(|(key, ())| key)
     }
 
-    /// Returns whether the tail or the backup with this key is damaged.
+    /// Returns whether the incremental segment or the backup with this key is damaged.
     pub fn has_object(&self, key: &str) -> bool {
         self.objects.get(key).is_some()
     }
@@ -238,7 +238,10 @@ impl Damage {
     /// Returns whether the restore of a backup would lack records.
     pub fn affects(&self, name: &BackupName, backup: &Backup) -> bool {
         self.has_object(&name.key())
-            || backup.tails.iter().any(|tail| self.has_object(&tail.key()))
+            || backup
+                .incremental_segments
+                .iter()
+                .any(|incremental_segment| self.has_object(&incremental_segment.key()))
             || backup.offset_ranges().any(|needed| self.remote_segments.overlaps(needed))
     }
 

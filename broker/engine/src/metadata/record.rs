@@ -356,12 +356,12 @@ records! {
         update: Option<RemoteUpdate>,
     }
 
-    /// The last round of a chain of backups.
+    /// The last backup generation of an incremental series.
     Backup(BackupRecord) = 27, since [30] {
-        /// The chain.
-        chain: Uuid,
-        /// The number of the round.
-        round: u64,
+        /// The incremental series.
+        series: Uuid,
+        /// The number of the backup generation.
+        backup_generation: u64,
         /// The time at which it began.
         time: TimestampMs,
     }

@@ -166,7 +166,7 @@ fn the_encoding_of_remote_records_is_stable() {
     let records: [Record; 5] = [
         RemoteLogRecord { topic_id, partition, update }.into(),
         RemoteLogRecord { topic_id, partition, update: None }.into(),
-        BackupRecord { chain: id(1).0, round: 2, time: TimestampMs(3) }.into(),
+        BackupRecord { series: id(1).0, backup_generation: 2, time: TimestampMs(3) }.into(),
         DamageRecord { item: remote_segments, is_damaged: true }.into(),
         DamageRecord { item: DamagedItem::Object("k".to_owned()), is_damaged: false }.into(),
     ];

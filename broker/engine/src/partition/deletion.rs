@@ -69,7 +69,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns a time before which local retention has nothing to remove, likewise.
     pub fn next_offload(&self, broker: &Circumstances) -> Option<TimestampMs> {
-        broker.policy.tail?;
+        broker.policy.local_retention?;
         next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
     }
 

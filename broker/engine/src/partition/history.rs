@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_run_is_not_out_of_range() {
+    fn an_unknown_remote_segment_is_not_out_of_range() {
         let (unlisted, missing) = (plan(&tiered(), 12), plan(&listed(&[0, 20, 30]), 12));
         assert_eq!((unlisted.is_listed, unlisted.remote_segments), (false, vec![]));
         assert_eq!((missing.is_listed, missing.remote_segments), (true, vec![]));
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_of_an_unread_record_comes_from_the_names_of_the_runs() {
+    fn the_time_of_an_unread_record_comes_from_the_names_of_the_remote_segments() {
         let unread = listed(&[0, 10, 20, 30]).unread_in_history(Offset(15)).expect("it is listed");
         assert_eq!((unread.timestamp, unread.youngest), (TimestampMs(1_500), TimestampMs(2_000)));
     }

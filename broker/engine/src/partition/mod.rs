@@ -66,7 +66,7 @@ pub use pending::PendingRecords;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
 pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
-pub use retention::{Circumstances, Offload, Policy, Reason, Tail};
+pub use retention::{Circumstances, LocalRetention, Offload, Policy, Reason};
 pub use tier::{Seek, Tier, Upload};
 pub use upkeep::Upkeep;
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};

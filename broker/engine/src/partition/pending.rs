@@ -39,12 +39,14 @@ mod tests {
 
     use super::*;
     use crate::partition::tests::led;
-    use crate::partition::{Circumstances, Offload, Policy, Tail, Tier};
+    use crate::partition::{Circumstances, LocalRetention, Offload, Policy, Tier};
 
     #[test]
     fn local_retention_stays_due_while_it_waits_for_an_upload() {
-        let policy =
-            Policy { tail: Some(Tail { ms: Some(100), bytes: None }), ..Policy::default() };
+        let policy = Policy {
+            local_retention: Some(LocalRetention { ms: Some(100), bytes: None }),
+            ..Policy::default()
+        };
         let at =
             |ms| Circumstances { policy, date: Some(TimestampMs(ms)), ..Circumstances::default() };
         let mut partition = led(3);
@@ -58,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_due_when_it_is_full_old_or_awaited() {
+    fn a_remote_segment_is_due_when_it_is_full_old_or_awaited() {
         for (bytes, age, awaited_in, wait) in [
             (32 << 20, 0, None, 0),
             (1 << 20, 600, None, 3_000),

@@ -49,7 +49,7 @@ pub enum Offload {
 
 /// The limits of a tiered topic's local records. `None` stands for no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tail {
+pub struct LocalRetention {
     /// `local.retention.ms`.
     pub ms: Option<i64>,
     /// `local.retention.bytes`.
@@ -70,7 +70,7 @@ pub struct Policy {
     /// `retention.min.ms`.
     pub min_ms: Option<i64>,
     /// Set if the topic has `remote.storage.enable`.
-    pub tail: Option<Tail>,
+    pub local_retention: Option<LocalRetention>,
 }
 
 /// The facts that only the broker knows.
@@ -179,13 +179,16 @@ pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
 ) -> Offset {
     let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
     let Offsets { local_start, high_watermark, .. } = offsets;
-    let tail = broker.policy.tail.filter(|_| !matches!(standing, Standing::Follower(_)));
-    let wanted = tail.and_then(|tail| match reason {
+    let local_retention =
+        broker.policy.local_retention.filter(|_| !matches!(standing, Standing::Follower(_)));
+    let wanted = local_retention.and_then(|local_retention| match reason {
         Offload::Before(wanted) => Some(wanted),
         Offload::Retention if is_damaged => None,
         Offload::Retention => {
-            let time = broker.date.zip(tail.ms).map(|(date, ms)| date.get().saturating_sub(ms));
-            let excess = tail.bytes.and_then(|limit| local_bytes.checked_sub(limit as u64));
+            let time =
+                broker.date.zip(local_retention.ms).map(|(date, ms)| date.get().saturating_sub(ms));
+            let excess =
+                local_retention.bytes.and_then(|limit| local_bytes.checked_sub(limit as u64));
             let by_age = time.and_then(|time| end_of_older(segments(), local_start, time));
             by_age.max(excess.and_then(|excess| end_within(segments(), excess)))
         }
@@ -199,12 +202,12 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
     let is_leader = !matches!(facts.standing, Standing::Follower(_));
-    let tail = facts.broker.policy.tail.filter(|_| is_leader)?;
+    let local_retention = facts.broker.policy.local_retention.filter(|_| is_leader)?;
     let local_start = facts.offsets.local_start;
     if wanted_local_start(Offload::Retention, (facts, local_bytes), &segments) > local_start {
         return Some(TimestampMs(0));
     }
-    let (ms, oldest) = (tail.ms?, segments().find(|it| it.end > local_start)?);
+    let (ms, oldest) = (local_retention.ms?, segments().find(|it| it.end > local_start)?);
     Some(TimestampMs(oldest.youngest.map_or(0, |time| time.get().saturating_add(ms))))
 }
 
@@ -278,7 +281,7 @@ mod tests {
     /// Returns facts with which each reason of the original deletes up to offset 60.
     fn willing() -> Facts {
         let policy = Policy {
-            tail: Some(Tail { ms: Some(125), bytes: Some(45) }),
+            local_retention: Some(LocalRetention { ms: Some(125), bytes: Some(45) }),
             deletes: true,
             retention_ms: Some(135),
             retention_bytes: Some(35),
@@ -345,7 +348,7 @@ mod tests {
     #[rustfmt::skip]
     const OFFLOAD_TABLE: &[OffloadFact] = &[
         ("none", |_| {}, [70, 90]),
-        ("no tiering", |it| it.broker.policy.tail = None, [0, 0]),
+        ("no tiering", |it| it.broker.policy.local_retention = None, [0, 0]),
         ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [0, 0]),
         ("a link", |it| it.standing = Standing::Linked, [70, 90]),
         ("damage", |it| it.is_damaged = true, [0, 90]),
@@ -353,7 +356,7 @@ mod tests {
         ("a slow follower", |it| it.offsets.high_watermark = Offset(45), [45, 45]),
         ("an earlier offload", |it| it.offsets.local_start = Offset(80), [80, 90]),
         ("young records", |it| it.broker.policy.min_ms = Some(165), [70, 90]),
-        ("no limits", |it| it.broker.policy.tail = Some(Tail::default()), [0, 90]),
+        ("no limits", |it| it.broker.policy.local_retention = Some(LocalRetention::default()), [0, 90]),
     ];
 
     #[test]

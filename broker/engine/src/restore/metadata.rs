@@ -66,9 +66,16 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
             image.fold(&RemoteLogRecord { topic_id, partition, update: Some(update) }.into());
         }
     }
-    let BackupName { chain, round, time, .. } = announcement(name, to);
-    image.fold(&BackupRecord { chain, round, time }.into());
-    image.fold(&BackupRecord { chain: lineage(&name.cluster_id), round: name.round, time }.into());
+    let BackupName { series, backup_generation, time, .. } = announcement(name, to);
+    image.fold(&BackupRecord { series, backup_generation, time }.into());
+    image.fold(
+        &BackupRecord {
+            series: lineage(&name.cluster_id),
+            backup_generation: name.backup_generation,
+            time,
+        }
+        .into(),
+    );
     Restored { image, notes: notes(&old, to) }
 }
 
@@ -198,7 +205,7 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         | Record::Handover(_)
         | Record::RemoteLog(_)
         | Record::Backup(_) => None,
-        // The restore has checked the objects itself, and the first sweep does so again.
+        // The restore has checked the objects itself, and the first garbage collection does so again.
         Record::Damage(_) => None,
         // A snapshot has no changes.
         Record::RemoveTopic(_)

@@ -34,7 +34,7 @@ impl Destination {
     }
 }
 
-/// Returns the empty backup that a restore writes first, so that the old cluster stops its sweeps. Its chain identifies the restore.
+/// Returns the empty backup that a restore writes first, so that the old cluster stops its garbage collections. Its incremental series identifies the restore.
 pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
     let mut arguments = Vec::new();
     backup.key().put(&mut arguments);
@@ -44,8 +44,8 @@ pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
         rack.put(&mut arguments);
     }
     BackupName {
-        round: backup.round.saturating_add(1),
-        chain: Uuid::from_u128(fnv(&arguments)),
+        backup_generation: backup.backup_generation.saturating_add(1),
+        series: Uuid::from_u128(fnv(&arguments)),
         time: backup.time,
         kind: BackupKind::Empty,
         cluster_id: to.cluster_id.clone(),
@@ -55,10 +55,10 @@ pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
 /// Returns whether a cluster was restored from this backup, or from a later one of the same cluster. Any other backup may have
 /// records that it has never had.
 pub fn is_ancestor(backup: &BackupName, remote: &Remote) -> bool {
-    remote.has_begun(lineage(&backup.cluster_id), backup.round)
+    remote.has_begun(lineage(&backup.cluster_id), backup.backup_generation)
 }
 
-/// Returns the id of a chain without backups, whose round in a restored image is that of the restored backup of this cluster.
+/// Returns the id of an incremental series without backups, whose backup generation in a restored image is that of the restored backup of this cluster.
 fn lineage(cluster_id: &str) -> Uuid {
     Uuid::from_u128(fnv(cluster_id.as_bytes()))
 }

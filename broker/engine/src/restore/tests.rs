@@ -36,8 +36,14 @@ fn topic(name: &str) -> TopicName {
 }
 
 fn name() -> BackupName {
-    let (chain, kind) = (Uuid::from_u128(9), BackupKind::Consistent);
-    BackupName { round: 7, chain, time: TimestampMs(2_000), kind, cluster_id: "old".into() }
+    let (series, kind) = (Uuid::from_u128(9), BackupKind::Consistent);
+    BackupName {
+        backup_generation: 7,
+        series,
+        time: TimestampMs(2_000),
+        kind,
+        cluster_id: "old".into(),
+    }
 }
 
 fn to(brokers: &[i32]) -> Destination {
@@ -167,7 +173,7 @@ fn committed(of: &group::Coordinator, group: &str, topic: &TopicName) -> Option<
 #[test]
 fn the_announcement_identifies_a_restore_and_is_the_only_own_backup() {
     let announced = announcement(&name(), &to(&[4, 5]));
-    assert_eq!((announced.round, announced.kind), (8, BackupKind::Empty));
+    assert_eq!((announced.backup_generation, announced.kind), (8, BackupKind::Empty));
     let image = restored(&[5, 4]);
     assert!(announced.is_own(image.remote()) && !name().is_own(image.remote()));
     let racks = vec![(NodeId(4), None), (NodeId(5), Some("a".into()))];
@@ -175,9 +181,9 @@ fn the_announcement_identifies_a_restore_and_is_the_only_own_backup() {
         announcement(&name(), &to(&[4])),
         announcement(&name(), &Destination { brokers: racks, ..to(&[]) }),
         announcement(&name(), &Destination { cluster_id: "other".into(), ..to(&[4, 5]) }),
-        announcement(&BackupName { round: 6, ..name() }, &to(&[4, 5])),
+        announcement(&BackupName { backup_generation: 6, ..name() }, &to(&[4, 5])),
     ] {
-        assert_ne!(other.chain, announced.chain);
+        assert_ne!(other.series, announced.series);
     }
 }
 

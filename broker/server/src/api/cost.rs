@@ -197,6 +197,9 @@ mod tests {
         names.retain(|name| name.contains("Describe") || name.contains("List"));
         names.sort();
         // These have one result for each node, or for each item of the request.
-        assert_eq!(names, ["DescribeCluster", "DescribeQuorum", "DescribeTails", "ListOffsets"]);
+        assert_eq!(
+            names,
+            ["DescribeCluster", "DescribeQuorum", "DescribeUnreadRecords", "ListOffsets"]
+        );
     }
 }

@@ -14,8 +14,8 @@ use protocol::extension::{ForeignRecords, ListedBackup};
 use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::timeout;
 
+use super::backup_generation::{BackupGeneration, enable_feature};
 use super::listing::{Listing, Read};
-use super::round::{Round, enable_feature};
 use super::{REQUESTS_MAX, compute, require_bucket, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
@@ -107,7 +107,7 @@ pub(crate) async fn claim(
     {
         suspect_all_remote_segments(broker).await?;
     }
-    let backups = foreign.iter().map(|name| (name.chain, name.round)).collect();
+    let backups = foreign.iter().map(|name| (name.series, name.backup_generation)).collect();
     broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
 }
 
@@ -118,9 +118,9 @@ pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
     if !Listing::fetch(bucket).await?.backups().is_empty() {
         return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
     }
-    let round = Round::begin(broker, broker.platform.random.uuid()).await?;
+    let backup_generation = BackupGeneration::begin(broker, broker.platform.random.uuid()).await?;
     suspect_all_remote_segments(broker).await?;
-    round.announce(broker, bucket).await
+    backup_generation.announce(broker, bucket).await
 }
 
 /// Reports all remote segments as missing, before a store without this cluster's backups becomes its own. Leaders then upload what they still
@@ -138,19 +138,21 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
     let image = broker.image();
     let own = RemoteOffsetRanges::from_iter(image.remote().offset_ranges());
     let mut remote_segments = RemoteOffsetRanges::default();
-    let mut tails = BTreeSet::new();
+    let mut incremental_segments = BTreeSet::new();
     let mut topics = BTreeSet::new();
     for name in listing.foreign(image.remote()) {
         let Read::Intact(backup) = listing.read(broker, bucket, name, Retries::FEW).await? else {
             continue;
         };
-        // A restore has downloaded the tails.
-        let has_other_tails = !is_ancestor(name, image.remote());
-        tails.extend(backup.tails.iter().copied().filter(|_| has_other_tails));
+        // A restore has downloaded the incremental segments.
+        let has_other_incremental_segments = !is_ancestor(name, image.remote());
+        incremental_segments.extend(
+            backup.incremental_segments.iter().copied().filter(|_| has_other_incremental_segments),
+        );
         let records = backup.records;
         let old = compute(broker, move || Image::default().apply(&records)).await?;
         for log in &backup.logs {
-            let mut is_affected = has_other_tails && log.series.is_some();
+            let mut is_affected = has_other_incremental_segments && log.slice_sequence.is_some();
             for range in RemoteOffsetRange::of_log(log.partition, &log.remote)
                 .filter(|range| !own.contains(*range))
             {
@@ -162,7 +164,8 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
             topics.extend(topic.map(|topic| topic.name.to_string()));
         }
     }
-    let mut bytes: u64 = tails.iter().map(|tail| tail.bytes).sum();
+    let mut bytes: u64 =
+        incremental_segments.iter().map(|incremental_segment| incremental_segment.bytes).sum();
     let counted =
         timeout(COUNT_LIMIT, count_bytes(bucket, &remote_segments.without(&own), &mut bytes)).await;
     let is_lower_bound = counted.ok().transpose()?.is_none();

@@ -1,4 +1,4 @@
-//! An attempt to take a backup: the planner leads all brokers through the [steps](Step).
+//! An attempt to take a backup: the backup coordinator leads all brokers through the [steps](Step).
 
 use std::sync::Arc;
 
@@ -13,9 +13,9 @@ use tokio::time::timeout;
 use tracing::debug;
 use uuid::Uuid;
 
+use super::backup_generation::BackupGeneration;
 use super::compute;
-use super::cut::{self, Step};
-use super::round::Round;
+use super::snapshot::{self, Step};
 use crate::Broker;
 use crate::logs::remote::upload::is_uploaded;
 use crate::peers::Lane;
@@ -43,17 +43,20 @@ impl<'a> Attempt<'a> {
         Some(self.run(Step::Probe, Uuid::nil()).await).filter(|all| all.len() == asked)
     }
 
-    /// Lets the brokers note their cuts.
-    pub(super) async fn cut(&mut self) {
+    /// Lets the brokers note their snapshots.
+    pub(super) async fn snapshot(&mut self) {
         for step in [Step::Hold, Step::Offsets, Step::Ends, Step::Compare] {
             self.run(step, Uuid::nil()).await;
         }
     }
 
-    /// Lets the brokers write their tails, and combines their reports. The round must have begun after the cut.
-    pub(super) async fn assemble(mut self, round: &Round) -> Result<Assembly, ApiError> {
-        let responses = self.run(Step::Report, round.chain).await;
-        let (broker, image) = (Arc::clone(self.broker), Arc::clone(&round.image));
+    /// Lets the brokers write their incremental segments, and combines their reports. The backup generation must have begun after the snapshot.
+    pub(super) async fn assemble(
+        mut self,
+        backup_generation: &BackupGeneration,
+    ) -> Result<Assembly, ApiError> {
+        let responses = self.run(Step::Report, backup_generation.series).await;
+        let (broker, image) = (Arc::clone(self.broker), Arc::clone(&backup_generation.image));
         let assemble = move || {
             let decode = |(_, bytes): &(_, Bytes)| BrokerReport::take(&mut Reader::new(bytes)).ok();
             let is_backed_up = |name: &TopicName| {
@@ -65,9 +68,10 @@ impl<'a> Attempt<'a> {
     }
 
     /// Runs a step on all brokers. One that fails takes no further part.
-    async fn run(&mut self, step: Step, chain: Uuid) -> Responses {
-        let round = self.broker.image().remote().last_number().cast_signed();
-        let request = TakeBackup { step: step as i8, attempt: self.number, chain, round };
+    async fn run(&mut self, step: Step, series: Uuid) -> Responses {
+        let backup_generation = self.broker.image().remote().last_number().cast_signed();
+        let request =
+            TakeBackup { step: step as i8, attempt: self.number, series, backup_generation };
         let results = join_all(self.brokers.iter().map(|to| self.call(*to, step, &request))).await;
         let mut responses = Vec::new();
         for (broker, result) in self.brokers.drain(..).zip(results) {
@@ -85,7 +89,9 @@ impl<'a> Attempt<'a> {
     async fn call(&self, to: NodeId, step: Step, request: &TakeBackup) -> Result<Bytes, String> {
         // This broker may be unable to reach its own advertised address.
         if to == self.broker.node_id {
-            return cut::serve(self.broker, request.clone()).await.map_err(|it| it.to_string());
+            return snapshot::serve(self.broker, request.clone())
+                .await
+                .map_err(|it| it.to_string());
         }
         let (peers, task) = (&self.broker.peers, ("backups", Lane::Shared));
         let call = Box::pin(peers.call_patiently(task, to, (request, 0), step.limit()));

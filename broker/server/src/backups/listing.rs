@@ -18,7 +18,7 @@ use crate::logs::remote::bucket::Bucket;
 /// The number of recent backups that are kept, so that an operator has the time to restore one on each node of a second cluster.
 const RECENT: usize = 15;
 
-/// The most backups that are kept: those of four months. The metadata remembers more chains, so an own backup does not become foreign.
+/// The most backups that are kept: those of four months. The metadata remembers more incremental series, so an own backup does not become foreign.
 const KEPT_MAX: usize = 3_000;
 
 /// The backups with their sizes, oldest first. Objects with other names are left out.
@@ -100,14 +100,15 @@ impl Listing {
         names
     }
 
-    /// Returns whether a backup is there, and none has a later round. After a later one, this cluster must show that it is alive:
+    /// Returns whether a backup is there, and none has a later backup generation. After a later one, this cluster must show that it is alive:
     /// a copy of its disks takes all earlier backups for its own.
     pub(super) fn ends_with(&self, name: &BackupName) -> bool {
-        self.0.contains_key(name) && self.0.keys().all(|other| other.round <= name.round)
+        self.0.contains_key(name)
+            && self.0.keys().all(|other| other.backup_generation <= name.backup_generation)
     }
 
     /// Returns whether a backup may be written. It declares the bucket to be the right one, so a cluster that has remote segments must already
-    /// have a backup there. That of a copy of its disks counts too: the copy may have expired the others, and must stop sweeping.
+    /// have a backup there. That of a copy of its disks counts too: the copy may have expired the others, and must stop collecting garbage.
     pub(super) fn allows_backup(&self, image: &Image) -> bool {
         self.has_own(image.remote())
             || self.0.keys().any(|name| image.cluster_id() == Some(&name.cluster_id))
@@ -115,20 +116,20 @@ impl Listing {
     }
 
     /// Returns whether the bucket is this cluster's, and no other cluster uses it.
-    pub(super) fn allows_sweep(&self, remote: &Remote) -> bool {
+    pub(super) fn allows_gc(&self, remote: &Remote) -> bool {
         self.has_own(remote) && self.foreign(remote).is_empty()
     }
 
     /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be trusted.
     ///
     /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`] ones, and the last consistent one of
-    /// each chain. That one also stays until `chains_min` later chains have ended, which takes as long whatever the clock says.
+    /// each incremental series. That one also stays until `series_min` later incremental series have ended, which takes as long whatever the clock says.
     pub(super) fn expired(
         &self,
         remote: &Remote,
         date: Option<TimestampMs>,
         keep: Duration,
-        chains_min: usize,
+        series_min: usize,
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
         let is_young = |time: TimestampMs| {
@@ -137,16 +138,17 @@ impl Listing {
         let own = || self.0.keys().rev().filter(|name| name.is_own(remote));
         let mut kept = BTreeSet::from_iter(own().take(1).chain(self.restorable(remote).take(1)));
         kept.extend(self.restorable(remote).take(RECENT).filter(|name| is_young(name.time)));
-        let mut chains = BTreeSet::new();
+        let mut all_series = BTreeSet::new();
         let is_usable = |name: &&BackupName| {
             name.kind == BackupKind::Consistent && !remote.damage().has_object(&name.key())
         };
         for name in own().filter(is_usable) {
-            // A claim renews the time of a chain.
-            let has_just_ended = remote.round(name.chain).is_some_and(|last| is_young(last.time));
+            // A claim renews the time of an incremental series.
+            let has_just_ended =
+                remote.backup_generation(name.series).is_some_and(|last| is_young(last.time));
             let is_wanted =
-                chains.len() < KEPT_MAX && (chains.len() <= chains_min || has_just_ended);
-            if is_wanted && chains.insert(name.chain) {
+                all_series.len() < KEPT_MAX && (all_series.len() <= series_min || has_just_ended);
+            if is_wanted && all_series.insert(name.series) {
                 kept.insert(name);
             }
         }
@@ -163,33 +165,41 @@ mod tests {
 
     use super::*;
 
-    /// The chain and the round of each backup.
-    type Rounds<'a> = &'a [(u128, u64)];
+    /// The incremental series and the backup generation of each backup.
+    type BackupGenerations<'a> = &'a [(u128, u64)];
 
-    fn name(chain: u128, round: u64) -> BackupName {
-        let (chain, kind) = (Uuid::from_u128(chain), BackupKind::Consistent);
-        BackupName { round, chain, time: TimestampMs(0), kind, cluster_id: "a_b".into() }
+    fn name(series: u128, backup_generation: u64) -> BackupName {
+        let (series, kind) = (Uuid::from_u128(series), BackupKind::Consistent);
+        BackupName {
+            backup_generation,
+            series,
+            time: TimestampMs(0),
+            kind,
+            cluster_id: "a_b".into(),
+        }
     }
 
-    fn listing(rounds: Rounds<'_>) -> Listing {
-        let object =
-            |&(chain, round): &(u128, u64)| Object { key: name(chain, round).key(), bytes: 1 };
-        Listing::of(&Vec::from_iter(rounds.iter().map(object)))
+    fn listing(backup_generations: BackupGenerations<'_>) -> Listing {
+        let object = |&(series, backup_generation): &(u128, u64)| Object {
+            key: name(series, backup_generation).key(),
+            bytes: 1,
+        };
+        Listing::of(&Vec::from_iter(backup_generations.iter().map(object)))
     }
 
-    /// Returns an image in which chain n has ended with round 10 n, after n seconds.
-    fn with_chains(count: u32) -> Image {
+    /// Returns an image in which incremental series n has ended with backup generation 10 n, after n seconds.
+    fn with_series(count: u32) -> Image {
         let record = |n: u32| BackupRecord {
-            chain: Uuid::from_u128(n.into()),
-            round: u64::from(n) * 10,
+            series: Uuid::from_u128(n.into()),
+            backup_generation: u64::from(n) * 10,
             time: TimestampMs(i64::from(n) * 1_000),
         };
         Image::default().apply(&Vec::from_iter((1..=count).map(record).map(Record::from)))
     }
 
     #[test]
-    fn a_backup_needs_the_right_bucket_and_a_sweep_needs_it_alone() {
-        let fresh = with_chains(1);
+    fn a_backup_needs_the_right_bucket_and_a_garbage_collection_needs_it_alone() {
+        let fresh = with_series(1);
         let id = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
         let epoch_range = Some((EpochRange { id, first: Offset(0), end: Offset(5) }, id.epoch));
         let log = RemoteLogRecord {
@@ -198,7 +208,7 @@ mod tests {
             update: Some(RemoteUpdate { epoch_range, ..RemoteUpdate::start_at(Offset(0)) }),
         };
         let with_remote_segments = fresh.apply(&[log.into()]);
-        let cases: [(Rounds<'_>, bool, bool); 6] = [
+        let cases: [(BackupGenerations<'_>, bool, bool); 6] = [
             (&[], false, false),
             (&[(1, 10)], true, true),
             (&[(1, 11)], false, false),
@@ -206,29 +216,38 @@ mod tests {
             (&[(1, 9), (1, 11)], true, false),
             (&[(1, 9), (2, 1)], true, false),
         ];
-        for (rounds, backup, sweep) in cases {
-            let (listing, remote) = (listing(rounds), with_remote_segments.remote());
-            assert_eq!(listing.allows_backup(&with_remote_segments), backup, "{rounds:?}");
-            assert_eq!(listing.allows_sweep(remote), sweep, "{rounds:?}");
-            assert!(listing.allows_backup(&fresh), "{rounds:?}");
+        for (backup_generations, backup, garbage_collection) in cases {
+            let (listing, remote) = (listing(backup_generations), with_remote_segments.remote());
+            assert_eq!(
+                listing.allows_backup(&with_remote_segments),
+                backup,
+                "{backup_generations:?}"
+            );
+            assert_eq!(listing.allows_gc(remote), garbage_collection, "{backup_generations:?}");
+            assert!(listing.allows_backup(&fresh), "{backup_generations:?}");
             let original =
                 with_remote_segments.apply(&[ClusterRecord { cluster_id: "a_b".into() }.into()]);
-            assert_eq!(listing.allows_backup(&original), !rounds.is_empty(), "{rounds:?}");
+            assert_eq!(
+                listing.allows_backup(&original),
+                !backup_generations.is_empty(),
+                "{backup_generations:?}"
+            );
         }
     }
 
     #[test]
-    fn a_backup_is_not_the_last_if_it_is_missing_or_any_round_is_later() {
-        let cases: [Rounds<'_>; 4] =
+    fn a_backup_is_not_the_last_if_it_is_missing_or_any_generation_is_later() {
+        let cases: [BackupGenerations<'_>; 4] =
             [&[(1, 4), (1, 5)], &[(1, 5), (2, 5)], &[(1, 4)], &[(1, 5), (2, 6)]];
-        let is_last = cases.map(|rounds| listing(rounds).ends_with(&name(1, 5)));
+        let is_last =
+            cases.map(|backup_generations| listing(backup_generations).ends_with(&name(1, 5)));
         assert_eq!(is_last, [true, true, false, false]);
     }
 
     #[test]
-    fn the_newest_backup_and_the_last_of_each_recent_chain_are_kept() {
-        let all: Rounds<'_> = &[(1, 9), (1, 10), (2, 19), (3, 29), (3, 30)];
-        let cases: [(Rounds<'_>, Option<i64>, &[u64]); 6] = [
+    fn the_newest_backup_and_the_last_of_each_recent_series_are_kept() {
+        let all: BackupGenerations<'_> = &[(1, 9), (1, 10), (2, 19), (3, 29), (3, 30)];
+        let cases: [(BackupGenerations<'_>, Option<i64>, &[u64]); 6] = [
             (all, Some(6_000), &[29, 9]),
             (all, Some(6_001), &[29, 10, 9]),
             (all, Some(99_000), &[29, 19, 10, 9]),
@@ -236,20 +255,20 @@ mod tests {
             (&[(1, 9)], Some(99_000), &[]),
             (&[(1, 9), (1, 11), (4, 1), (4, 2)], Some(99_000), &[]),
         ];
-        let image = with_chains(3);
-        for (rounds, date, expected) in cases {
-            let (listing, keep) = (listing(rounds), Duration::from_secs(5));
+        let image = with_series(3);
+        for (backup_generations, date, expected) in cases {
+            let (listing, keep) = (listing(backup_generations), Duration::from_secs(5));
             let expired = listing.expired(image.remote(), date.map(TimestampMs), keep, 0);
-            let expired = Vec::from_iter(expired.iter().map(|name| name.round));
-            assert_eq!(expired, expected, "{rounds:?} at {date:?}");
+            let expired = Vec::from_iter(expired.iter().map(|name| name.backup_generation));
+            assert_eq!(expired, expected, "{backup_generations:?} at {date:?}");
         }
     }
 
     #[test]
-    fn a_clock_that_is_far_ahead_does_not_expire_the_recent_chains() {
+    fn a_clock_that_is_far_ahead_does_not_expire_the_recent_series() {
         let listing = listing(&[(1, 10), (2, 20), (3, 29), (3, 30), (4, 40)]);
         let expired = listing.expired(
-            with_chains(4).remote(),
+            with_series(4).remote(),
             Some(TimestampMs(i64::MAX)),
             Duration::from_secs(5),
             2,
@@ -259,22 +278,28 @@ mod tests {
 
     #[test]
     fn the_newest_consistent_backup_outlasts_any_number_of_others() {
-        let kind =
-            |round| if round == 1 { BackupKind::Consistent } else { BackupKind::Inconsistent };
-        let names = (1..=30).map(|round| (BackupName { kind: kind(round), ..name(3, round) }, 1));
-        let (listing, image) = (Listing(names.collect()), with_chains(3));
+        let kind = |backup_generation| {
+            if backup_generation == 1 { BackupKind::Consistent } else { BackupKind::Inconsistent }
+        };
+        let names = (1..=30).map(|backup_generation| {
+            (BackupName { kind: kind(backup_generation), ..name(3, backup_generation) }, 1)
+        });
+        let (listing, image) = (Listing(names.collect()), with_series(3));
         for (date, last_expired) in [(5_000, 15), (99_000, 29)] {
             let expired =
                 listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5), 0);
-            assert!(expired.iter().map(|name| name.round).eq((2..=last_expired).rev()), "{date}");
+            assert!(
+                expired.iter().map(|name| name.backup_generation).eq((2..=last_expired).rev()),
+                "{date}"
+            );
         }
     }
 
     #[test]
-    fn a_backup_expires_before_the_metadata_forgets_its_chain() {
+    fn a_backup_expires_before_the_metadata_forgets_its_series() {
         let count = KEPT_MAX as u32 + 1;
         let listing = listing(&Vec::from_iter((1..=count).map(|n| (u128::from(n), u64::from(n)))));
-        let image = with_chains(count);
+        let image = with_series(count);
         assert_eq!(listing.expired(image.remote(), None, Duration::MAX, 0), [&name(1, 1)]);
     }
 }

@@ -1,33 +1,33 @@
-//! Backups in the object store, and the sweep, which deletes the remote segments that nothing needs (docs/decisions/tiered-storage.md).
+//! Backups in the object store, and the garbage collection, which deletes the remote segments that nothing needs (docs/decisions/tiered-storage.md).
 //!
 //! | module | subject |
 //! |---|---|
 //! | `listing` | the backups in the bucket, and the rules that follow from them |
 //! | `confirmation` | the check that a broker has the right bucket, and may read it |
 //! | `watch` | the task of each broker, which repeats that check |
-//! | `planner` | the further work of the live broker with the lowest id |
-//! | `round` | the rounds and chains, which the metadata numbers |
-//! | `attempt` | the planner's part in one backup |
-//! | `cut` | each broker's part in it |
-//! | `sweep` | finding damage, and deleting garbage |
+//! | `backup_coordinator` | the further work of the live broker with the lowest id |
+//! | `backup_generation` | the backup generations and incremental series, which the metadata numbers |
+//! | `attempt` | the backup coordinator's part in one backup |
+//! | `snapshot` | each broker's part in it |
+//! | `garbage_collection` | finding damage, and deleting garbage |
 //! | `needs` | the objects that backups need |
-//! | `founding` | the check that a new cluster does not replace one that should be restored |
+//! | `bootstrap_check` | the check that a new cluster does not replace one that should be restored |
 //! | `admin` | the requests of operators |
 //! | `state` | the state of the store, for `sapwood doctor` and the console |
 //! | `probe` | the test object of `sapwood doctor` |
 
 pub(crate) mod admin;
 mod attempt;
+mod backup_coordinator;
+mod backup_generation;
+pub(crate) mod bootstrap_check;
 mod confirmation;
-pub(crate) mod cut;
-pub(crate) mod founding;
+mod garbage_collection;
 mod listing;
 mod needs;
-mod planner;
 pub(crate) mod probe;
-mod round;
+pub(crate) mod snapshot;
 mod state;
-mod sweep;
 mod watch;
 
 use std::sync::Arc;
@@ -43,12 +43,12 @@ use protocol::ids::TimestampMs;
 use tokio::task::JoinError;
 
 use self::confirmation::ReadAccess;
-use self::cut::Cuts;
+use self::snapshot::Snapshots;
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
 use crate::telemetry::rows::{
-    BACKUP_AGE, DAMAGED_IN_STORE, FAILED_SWEEPS, FOREIGN_BACKUPS, STORE_UNCONFIRMED,
+    BACKUP_AGE, DAMAGED_IN_STORE, FAILED_COLLECTIONS, FOREIGN_BACKUPS, STORE_UNCONFIRMED,
 };
 
 /// The number of small requests that one task sends to the store at once.
@@ -57,18 +57,18 @@ const REQUESTS_MAX: usize = 16;
 /// A broker's knowledge of the backups.
 #[derive(Debug, Default)]
 pub(crate) struct Backups {
-    /// The last time at which the newest consistent backup was up to date. Only the planner knows it.
+    /// The last time at which the newest consistent backup was up to date. Only the backup coordinator knows it.
     current_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,
     /// The number of those that this cluster was not restored from.
     unrelated: AtomicUsize,
-    /// The number of sweeps in a row that have failed.
-    failed_sweeps: AtomicUsize,
+    /// The number of garbage collections in a row that have failed.
+    failed_collections: AtomicUsize,
     /// Lets one request of an operator use the store at a time.
     turn: tokio::sync::Mutex<()>,
     read_access: tokio::sync::Mutex<ReadAccess>,
-    cuts: Cuts,
+    snapshots: Snapshots,
 }
 
 impl Broker {
@@ -77,7 +77,11 @@ impl Broker {
         let age_ms = self.backup_age_ms().unwrap_or(0);
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
         page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
-        page.sample(&FAILED_SWEEPS, &[], self.backups.failed_sweeps.load(Ordering::Relaxed) as f64);
+        page.sample(
+            &FAILED_COLLECTIONS,
+            &[],
+            self.backups.failed_collections.load(Ordering::Relaxed) as f64,
+        );
         page.sample(
             &DAMAGED_IN_STORE,
             &[],

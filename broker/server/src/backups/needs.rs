@@ -1,4 +1,4 @@
-//! The objects that some backups need. Their memory grows with the epoch ranges and the tails, not with the remote segments.
+//! The objects that some backups need. Their memory grows with the epoch ranges and the incremental segments, not with the remote segments.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use engine::controller::ApiError;
 use engine::metadata::backup::BackupName;
 use engine::metadata::{RemoteOffsetRange, RemoteOffsetRanges};
 use platform::Retries;
-use storage::remote::TailName;
+use storage::remote::IncrementalSegmentName;
 
 use super::compute;
 use super::listing::{Listing, Read};
@@ -16,15 +16,15 @@ use crate::logs::remote::damage::ObjectName;
 
 /// The union over the backups that were read.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Needs {
+pub(super) struct LiveSet {
     pub(super) remote_segments: RemoteOffsetRanges,
-    pub(super) tails: BTreeSet<TailName>,
+    pub(super) incremental_segments: BTreeSet<IncrementalSegmentName>,
     /// The backups that cannot be read. They need nothing, since they cannot be restored.
     pub(super) damaged: Vec<BackupName>,
     read: BTreeSet<BackupName>,
 }
 
-impl Needs {
+impl LiveSet {
     /// Adds a listed backup, unless it was added before.
     pub(super) async fn add(
         &mut self,
@@ -39,7 +39,7 @@ impl Needs {
         }
         match listing.read(broker, bucket, name, retries).await? {
             Read::Intact(backup) => {
-                self.tails.extend(&backup.tails);
+                self.incremental_segments.extend(&backup.incremental_segments);
                 let mut remote_segments = self.remote_segments.clone();
                 let merge = move || {
                     remote_segments.extend(backup.offset_ranges());
@@ -59,7 +59,9 @@ impl Needs {
             ObjectName::Run(remote_segment) => {
                 self.remote_segments.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment))
             }
-            ObjectName::Tail(tail) => self.tails.contains(tail),
+            ObjectName::IncrementalSegment(incremental_segment) => {
+                self.incremental_segments.contains(incremental_segment)
+            }
         }
     }
 }

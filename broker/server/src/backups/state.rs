@@ -39,7 +39,7 @@ impl Broker {
         })
     }
 
-    /// Returns the age of the newest consistent backup, if this broker is the planner.
+    /// Returns the age of the newest consistent backup, if this broker is the backup coordinator.
     pub(super) fn backup_age_ms(&self) -> Option<i64> {
         let current_at = *self.backups.current_at.lock();
         current_at.map(|at| self.date().get().saturating_sub(at.get()).max(0))

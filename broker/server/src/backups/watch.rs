@@ -1,4 +1,4 @@
-//! The task that checks that this broker has the right bucket. On the planner, it also does the planner's work.
+//! The task that checks that this broker has the right bucket. On the backup coordinator, it also does the backup coordinator's work.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,10 +11,10 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tracing::{debug, warn};
 
+use super::backup_coordinator::BackupCoordinator;
 use super::confirmation;
+use super::garbage_collection::{self, CollectionRequest};
 use super::listing::Listing;
-use super::planner::Planner;
-use super::sweep::{self, Order};
 use crate::Broker;
 use crate::logs::remote::Remote;
 use crate::logs::remote::bucket::Bucket;
@@ -22,14 +22,14 @@ use crate::logs::remote::bucket::Bucket;
 /// The longest time between two listings.
 const INTERVAL: Duration = Duration::from_secs(60);
 
-/// The delay while the bucket is unconfirmed or the planner fails. It grows by a quarter each time.
+/// The delay while the bucket is unconfirmed or the backup coordinator fails. It grows by a quarter each time.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 
-struct Watch {
+struct BucketMonitor {
     broker: Arc<Broker>,
     bucket: Arc<Bucket>,
-    planner: Option<Planner>,
+    backup_coordinator: Option<BackupCoordinator>,
     retry: Duration,
     /// True if the log says that the bucket has no own backup.
     has_warned: bool,
@@ -39,47 +39,56 @@ struct Watch {
 
 /// Runs until it is aborted, or the controller stops.
 pub(super) async fn run(broker: Arc<Broker>, remote: Arc<Remote>) {
-    let (sweeps, orders) = mpsc::unbounded_channel();
-    let watching = watch(Arc::clone(&broker), Arc::clone(&remote.bucket), sweeps);
-    join(watching, sweep::serve(&broker, &remote, orders)).await;
+    let (collections, orders) = mpsc::unbounded_channel();
+    let watching = watch(Arc::clone(&broker), Arc::clone(&remote.bucket), collections);
+    join(watching, garbage_collection::serve(&broker, &remote, orders)).await;
 }
 
-async fn watch(broker: Arc<Broker>, bucket: Arc<Bucket>, sweeps: mpsc::UnboundedSender<Order>) {
+async fn watch(
+    broker: Arc<Broker>,
+    bucket: Arc<Bucket>,
+    collections: mpsc::UnboundedSender<CollectionRequest>,
+) {
     let (mut images, me) = (broker.controller.subscribe(), broker.node_id);
-    let mut watch = Watch {
+    let mut watch = BucketMonitor {
         broker,
         bucket,
-        planner: None,
+        backup_coordinator: None,
         retry: RETRY_MIN,
         has_warned: false,
         shared_listings: 0,
     };
     loop {
-        let is_planner = watch.broker.image().brokers().is_planner(me);
-        if !is_planner || watch.bucket.is_read_only() {
-            watch.planner = None;
-        } else if watch.planner.is_none() {
-            watch.planner = Some(Planner::new(&watch.broker, &watch.bucket, sweeps.clone()));
+        let is_lowest_live_broker = watch.broker.image().brokers().is_lowest_live_broker(me);
+        if !is_lowest_live_broker || watch.bucket.is_read_only() {
+            watch.backup_coordinator = None;
+        } else if watch.backup_coordinator.is_none() {
+            watch.backup_coordinator =
+                Some(BackupCoordinator::new(&watch.broker, &watch.bucket, collections.clone()));
         }
         let pause = Box::pin(watch.step()).await;
-        let new_role = images.wait_for(|image| image.brokers().is_planner(me) != is_planner);
+        let new_role = images
+            .wait_for(|image| image.brokers().is_lowest_live_broker(me) != is_lowest_live_broker);
         if matches!(timeout(pause, new_role).await, Ok(Err(_))) {
             return;
         }
     }
 }
 
-impl Watch {
+impl BucketMonitor {
     /// Lists the backups, and acts on them. Returns the time until the next step.
     async fn step(&mut self) -> Duration {
-        self.broker.backups.cuts.drop_abandoned();
+        self.broker.backups.snapshots.drop_abandoned();
         let worked = self.work().await;
         if let Err(error) = &worked {
             debug!(error = %error.message, "the work on backups will be retried");
         }
-        if self.bucket.is_own() && (worked.is_ok() || self.planner.is_none()) {
+        if self.bucket.is_own() && (worked.is_ok() || self.backup_coordinator.is_none()) {
             self.retry = RETRY_MIN;
-            return self.planner.as_ref().map_or(INTERVAL, |it| it.idle_for().min(INTERVAL));
+            return self
+                .backup_coordinator
+                .as_ref()
+                .map_or(INTERVAL, |it| it.idle_for().min(INTERVAL));
         }
         self.retry = (self.retry * 5 / 4).min(RETRY_MAX);
         self.retry
@@ -90,8 +99,8 @@ impl Watch {
         let listing = confirmation::check(&self.broker, &self.bucket).await?;
         self.note_own(&listing, was_own);
         self.note_foreign(&listing);
-        match &mut self.planner {
-            Some(planner) => planner.work(&listing).await,
+        match &mut self.backup_coordinator {
+            Some(backup_coordinator) => backup_coordinator.work(&listing).await,
             None => Ok(()),
         }
     }
@@ -123,7 +132,7 @@ impl Watch {
         let unrelated = listing.unrelated(self.broker.image().remote()).len();
         self.broker.backups.unrelated.store(unrelated, Ordering::Relaxed);
         self.shared_listings = if foreign.is_empty() { 0 } else { self.shared_listings + 1 };
-        // A new backup looks foreign until this broker's metadata has its round.
+        // A new backup looks foreign until this broker's metadata has its backup generation.
         if let Some(newest) =
             foreign.last().filter(|_| self.shared_listings == 2 && !self.bucket.is_read_only())
         {

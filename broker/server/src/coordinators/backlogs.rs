@@ -12,7 +12,7 @@ use protocol::extension::{Backlog, Pace};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 
 use super::positions::{self, Group, Position};
-use super::tails;
+use super::unread_records;
 use crate::Broker;
 
 /// The time that the leaders may take to respond when a client asks for backlogs.
@@ -49,7 +49,7 @@ impl Broker {
     /// Takes a sample of these groups.
     pub(super) async fn add_lag(self: &Arc<Self>, groups: &mut [Group], wait: Duration) {
         self.coordinators.backlogs.lock().add_first_ends(groups);
-        tails::fill(self, groups, wait).await;
+        unread_records::fill(self, groups, wait).await;
         let now = self.date().get();
         let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
         self.coordinators.backlogs.lock().fill(groups, now, report_loss);
@@ -282,7 +282,7 @@ impl TopicMemory {
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
         let mut known = positions
             .iter()
-            .map(|it| Some((it, it.start?, it.lag?, it.tail?)))
+            .map(|it| Some((it, it.start?, it.lag?, it.unread_range?)))
             .collect::<Option<Vec<_>>>()?;
         let uncommitted = known.iter().filter(|(at, ..)| !at.is_committed);
         let first_ends = uncommitted.map(|(at, start, lag, _)| {
@@ -290,16 +290,17 @@ impl TopicMemory {
         });
         self.first_ends = first_ends.collect();
         // Members may have begun at the end. They have something to commit only once a record has arrived after them.
-        known.retain(|(at, .., tail)| {
-            at.is_committed || (at.first_end.is_some() && tail.first.is_some())
+        known.retain(|(at, .., unread_range)| {
+            at.is_committed || (at.first_end.is_some() && unread_range.first.is_some())
         });
         if known.is_empty() {
             return None;
         }
         let has_committed = positions.iter().any(|it| it.is_committed);
         let mut backlog = Backlog { has_committed, ..Backlog::default() };
-        for (at, start, lag, tail) in &known {
-            let first = tail.first.map(|first| first.timestamp.max(at.committed_at).min(now));
+        for (at, start, lag, unread_range) in &known {
+            let first =
+                unread_range.first.map(|first| first.timestamp.max(at.committed_at).min(now));
             let unseen = PartitionMemory {
                 progress: (at.next(), at.finished),
                 blocker: at.blocker(),
@@ -327,7 +328,7 @@ impl TopicMemory {
         }
         self.partitions.shrink_to_fit();
         backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
-        let firsts = known.iter().filter_map(|(.., tail)| tail.first);
+        let firsts = known.iter().filter_map(|(.., unread_range)| unread_range.first);
         backlog.age_ms = firsts.map(|first| now.saturating_sub(first.timestamp).max(0)).max();
         backlog.expires_ms = expires_ms(positions, backlog.age_ms.unwrap_or(0));
         let catch_up_ms = self.catch_up_ms(backlog.lag - backlog.uncommitted_lag, now);
@@ -355,9 +356,10 @@ impl TopicMemory {
 /// Returns the time until retention deletes an unread record of a topic. The oldest one has this age.
 fn expires_ms(positions: &[Position], age_ms: i64) -> Option<i64> {
     // Members that never commit may well have read the oldest records.
-    let firsts = || positions.iter().filter(|it| it.is_committed).filter_map(|it| it.tail?.first);
+    let firsts =
+        || positions.iter().filter(|it| it.is_committed).filter_map(|it| it.unread_range?.first);
     // A topic's budget deletes the record once the newer records of all partitions fill it.
-    let rate: i64 = positions.iter().filter_map(|it| Some(it.tail?.bytes_per_second)).sum();
+    let rate: i64 = positions.iter().filter_map(|it| Some(it.unread_range?.bytes_per_second)).sum();
     let later: i64 = firsts().map(|first| first.later_bytes).sum();
     let newer = later.max(rate.saturating_mul(age_ms / 1000));
     let by_budget = firsts().filter_map(|first| {

@@ -16,9 +16,9 @@ pub mod positions;
 pub(crate) mod producer_ids;
 pub(crate) mod share_calls;
 mod share_states;
-mod tails;
 mod transaction_verification;
 pub(crate) mod transactions;
+mod unread_records;
 
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ use engine::group::{
 use engine::metadata::Image;
 use futures::future;
 use protocol::consumer::Assignment;
-use protocol::extension::{Backlog, FirstUnread, Tail};
+use protocol::extension::{Backlog, FirstUnread, UnreadRecords};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
@@ -83,7 +83,7 @@ pub struct Position {
     pub(super) committed_at: i64,
     /// The log start offset, if the leader has reported it.
     pub(super) start: Option<Offset>,
-    pub(super) tail: Option<Tail>,
+    pub(super) unread_range: Option<UnreadRecords>,
 }
 
 impl Position {
@@ -99,7 +99,7 @@ impl Position {
             committed_at: 0,
             lag: None,
             start: None,
-            tail: None,
+            unread_range: None,
         }
     }
 
@@ -110,7 +110,7 @@ impl Position {
 
     /// Returns the first offset of the open transaction that holds back the next record.
     pub(super) fn blocker(&self) -> Option<i64> {
-        let FirstUnread { offset, last_stable, .. } = self.tail?.first?;
+        let FirstUnread { offset, last_stable, .. } = self.unread_range?.first?;
         // A group that has committed beyond an open transaction does not wait for it.
         let is_held = if self.is_committed { offset == last_stable } else { offset >= last_stable };
         is_held.then_some(last_stable)

@@ -86,7 +86,7 @@ impl MetadataDir {
         image: &Image,
     ) -> Result<(), StartError> {
         let Some(adopted) = self.adopted.take() else { return Ok(()) };
-        if !image.remote().has_rounds_of(adopted.image.remote()) {
+        if !image.remote().has_generations_of(adopted.image.remote()) {
             return Err(StartError::OtherRestore);
         }
         let topics = adopted.image.topics();

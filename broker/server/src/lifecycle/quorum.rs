@@ -12,7 +12,7 @@ use storage::dir::{DirectoryId, cluster_of};
 
 use super::error::StartError;
 use super::metadata_dir::MetadataDir;
-use crate::backups::founding::EarlierData;
+use crate::backups::bootstrap_check::EarlierData;
 
 /// Makes the node a member of the quorum, and keeps requesting its configured role.
 pub(super) async fn join_quorum(

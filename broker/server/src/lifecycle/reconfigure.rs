@@ -8,7 +8,7 @@ use protocol::ids::TopicName;
 use tracing::warn;
 
 use super::reconciler::{Reconciler, lock};
-use crate::logs::topic::{LogSettings, log_config, tail};
+use crate::logs::topic::{LogSettings, local_retention, log_config};
 
 impl Reconciler {
     /// Visits the topics without overrides only if the settings of their logs change, and the others only if any default does.
@@ -132,7 +132,7 @@ fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
         || new.retention_topic_bytes != old.retention_topic_bytes
         || new.retention_min_ms != old.retention_min_ms
         || new.cleanup_policy.delete != old.cleanup_policy.delete
-        || tail(new) != tail(old)
+        || local_retention(new) != local_retention(old)
         // The next pass of retention also removes the remote log of a topic that has left the store.
         || new.remote_backup_enable != old.remote_backup_enable
         || new.cleanup_policy.compact != old.cleanup_policy.compact

@@ -7,7 +7,7 @@
 //! | `agenda` | the partitions that each periodic task must visit |
 //! | `sync` | making appends durable |
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
-//! | `remote` | the part of the logs that is in an object store: uploads, reads, and the tails of backups |
+//! | `remote` | the part of the logs that is in an object store: uploads, reads, and the incremental segments of backups |
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.

@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use config::{CompressionType, MessageTimestampType, TopicConfig};
 use engine::metadata::Image;
-use engine::partition::Tail;
+use engine::partition::LocalRetention;
 use engine::share::BATCH_BYTES_MAX;
 use protocol::batch::validate::Rules;
 use protocol::batch::{Compression, TimestampType};
@@ -51,12 +51,12 @@ const TAIL_SEGMENT_MS_MIN: i64 = 10_000;
 const AS_RETENTION: i64 = -2;
 
 /// Returns the limits of the local records, if the topic is tiered.
-pub(crate) fn tail(topic: &TopicConfig) -> Option<Tail> {
+pub(crate) fn local_retention(topic: &TopicConfig) -> Option<LocalRetention> {
     let limit = |local: i64, whole: i64| {
         let limit = if local == AS_RETENTION { whole } else { local };
         (limit >= 0 && !topic.remote_log_copy_disable).then_some(limit)
     };
-    topic.remote_storage_enable.then(|| Tail {
+    topic.remote_storage_enable.then(|| LocalRetention {
         ms: limit(topic.local_retention_ms, topic.retention_ms),
         bytes: limit(topic.local_retention_bytes, topic.retention_bytes),
     })
@@ -78,7 +78,7 @@ impl LogSettings {
             false => topic.segment_ms,
         };
         // Only whole segments leave the disk, so a short tail needs small ones. A batch must still fit.
-        let Tail { ms, bytes } = tail(topic).unwrap_or_default();
+        let LocalRetention { ms, bytes } = local_retention(topic).unwrap_or_default();
         let segment_ms = segment_ms.min(ms.map_or(i64::MAX, |ms| TAIL_SEGMENT_MS_MIN.max(ms / 4)));
         let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
         let quarter = bytes.map_or(usize::MAX, |bytes| least.max(bytes as usize / 4));

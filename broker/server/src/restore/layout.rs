@@ -64,7 +64,7 @@ impl Layout {
         layout
     }
 
-    /// Plans each task, and orders them so that neighbors have their slices in the same tails.
+    /// Plans each task, and orders them so that neighbors have their slices in the same incremental segments.
     pub(super) async fn plan(
         &mut self,
         store: &dyn Store,
@@ -84,8 +84,8 @@ impl Layout {
             }
         }
         self.tasks.sort_by_cached_key(|task| {
-            let series = logs.get(&task.key).and_then(|log| log.series);
-            (series.map(|it| (it.chain, it.node)), task.key)
+            let slice_sequence = logs.get(&task.key).and_then(|log| log.slice_sequence);
+            (slice_sequence.map(|it| (it.series, it.node)), task.key)
         });
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! The steps must keep their order:
 //!
 //! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run, and a backup that the store lacks.
-//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote segments or tails from then on.
+//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote segments or incremental segments from then on.
 //! 3. Read the backup, and check that its objects exist.
 //! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
 //!
@@ -163,7 +163,7 @@ impl Restore<'_> {
         };
         self.check_brokers()?;
         let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
-        // An announcement stops the sweeps of a live cluster, so a wrong key or URL must not leave one.
+        // An announcement stops the garbage collections of a live cluster, so a wrong key or URL must not leave one.
         let names = list(store).await?;
         if superseding(&names, &request.to.cluster_id).is_some() {
             return Err(RestoreError::Superseded(request.to.cluster_id.clone()));
@@ -338,7 +338,7 @@ fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
     losses.keys().copied().filter(has_copy).map(record).map(Record::from).collect()
 }
 
-/// Returns a chain without backups that stands for the ends and gaps of the logs. A node joins only a cluster that has its chains.
+/// Returns an incremental series without backups that stands for the ends and gaps of the logs. A node joins only a cluster that has its incremental series.
 ///
 /// An object may vanish between the restores of two nodes. Their logs would then have different markers in the same epoch, which
 /// replication does not notice.
@@ -360,9 +360,9 @@ fn fingerprint(
             hash.update(format!(" {}..{}", gap.offsets.start, gap.offsets.end).as_bytes());
         }
     }
-    let chain = *hash.finish().as_ref().first_chunk().expect("the hash has 32 bytes");
-    let BackupName { round, time, .. } = *announcement;
-    BackupRecord { chain: Uuid::from_bytes(chain), round, time }
+    let series = *hash.finish().as_ref().first_chunk().expect("the hash has 32 bytes");
+    let BackupName { backup_generation, time, .. } = *announcement;
+    BackupRecord { series: Uuid::from_bytes(series), backup_generation, time }
 }
 
 /// Runs a job that blocks on a disk.

@@ -1,4 +1,4 @@
-//! The plan of a log: the parts of remote segments and tails that have its batches. It depends only on the backup and its objects.
+//! The plan of a log: the parts of remote segments and incremental segments that have its batches. It depends only on the backup and its objects.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,8 @@ use futures::future::try_join_all;
 use platform::Store;
 use protocol::ids::Offset;
 use storage::remote::{
-    RemoteSegment, RemoteSegmentName, Series, TailDirectory, TailName, TailSlice,
+    IncrementalSegmentDirectory, IncrementalSegmentName, IncrementalSlice, RemoteSegment,
+    RemoteSegmentName, SliceSequence,
 };
 
 use super::RestoreError;
@@ -18,7 +19,7 @@ use super::requests::{self, Location, REQUESTS_MAX};
 use super::source::{Source, gaps};
 use crate::logs::hosted::Key;
 
-/// Whole batches in one object: a remote segment, or a slice of a tail.
+/// Whole batches in one object: a remote segment, or a slice of an incremental segment.
 #[derive(Clone, Debug)]
 pub(super) struct Extent {
     location: Location,
@@ -55,9 +56,9 @@ pub(super) struct Plan {
 /// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
 pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
     match needs_remote_segments(log, downloads) {
-        true if log.tail_start == log.end => log.remote.start..log.remote.end(),
+        true if log.incremental_start == log.end => log.remote.start..log.remote.end(),
         true => log.remote.start..log.end,
-        false => log.tail_start..log.end,
+        false => log.incremental_start..log.end,
     }
 }
 
@@ -67,7 +68,7 @@ fn needs_remote_segments(log: &LogBackup, downloads: bool) -> bool {
 }
 
 impl Plan {
-    /// Plans a log with the slices of its series, in chunks of at most `chunk_bytes`.
+    /// Plans a log with the slices of its slice sequence, in chunks of at most `chunk_bytes`.
     pub(super) fn new(
         source: &Source,
         log: &LogBackup,
@@ -87,7 +88,10 @@ impl Plan {
             true => (source.remote_segments(log.partition), source.missing_remote_segments(log)),
             false => Default::default(),
         };
-        missing.extend(gaps(log.tail_start..log.end, slices.iter().map(|it| it.offsets.clone())));
+        missing.extend(gaps(
+            log.incremental_start..log.end,
+            slices.iter().map(|it| it.offsets.clone()),
+        ));
         let Range { start, mut end } = local_offsets(log, downloads);
         let skips_gaps = is_compacted || needs_remote_segments(log, downloads);
         if !skips_gaps && let Some(first) = missing.first() {
@@ -122,7 +126,7 @@ impl Extent {
     }
 
     /// Returns `None` if the object, which has `size` bytes, ends too early.
-    fn of_slice(directory: &Location, size: u64, slice: &TailSlice) -> Option<Self> {
+    fn of_slice(directory: &Location, size: u64, slice: &IncrementalSlice) -> Option<Self> {
         let start = directory.range.end.checked_add(slice.position)?;
         let end = start.checked_add(slice.bytes).filter(|end| *end <= size)?;
         let location = Location { key: Arc::clone(&directory.key), range: start..end };
@@ -144,18 +148,18 @@ impl Extent {
     }
 }
 
-/// Reads the directories of the tails, and returns the slices of these logs. A damaged directory has none.
+/// Reads the directories of the incremental segments, and returns the slices of these logs. A damaged directory has none.
 pub(super) async fn find_slices(
     store: &dyn Store,
     source: &Source,
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<BTreeMap<Key, Vec<Extent>>, RestoreError> {
-    let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.series));
-    let writers = BTreeSet::from_iter(writers.iter().map(|it| (it.chain, it.node)));
-    let mut tails = Vec::from_iter(source.tails.iter().copied());
-    tails.retain(|name| writers.contains(&(name.chain, name.node)));
+    let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.slice_sequence));
+    let writers = BTreeSet::from_iter(writers.iter().map(|it| (it.series, it.node)));
+    let mut incremental_segments = Vec::from_iter(source.incremental_segments.iter().copied());
+    incremental_segments.retain(|name| writers.contains(&(name.series, name.node)));
     let mut slices = BTreeMap::<Key, Vec<Extent>>::new();
-    for some in tails.chunks(REQUESTS_MAX) {
+    for some in incremental_segments.chunks(REQUESTS_MAX) {
         let mut requests = Vec::new();
         for &name in some {
             requests.push(slices_in(store, name, logs));
@@ -169,20 +173,21 @@ pub(super) async fn find_slices(
 
 async fn slices_in(
     store: &dyn Store,
-    name: TailName,
+    name: IncrementalSegmentName,
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<Vec<(Key, Extent)>, RestoreError> {
     let at = Location { key: name.key().into(), range: 0..u64::from(name.directory_bytes) };
     let bytes = requests::get(store, &at).await?;
     let slices =
-        TailDirectory::decode(&bytes).map(|directory| directory.0).unwrap_or_else(|error| {
-            tracing::warn!(tail = %at.key, %error, "cannot read the directory of a tail");
+        IncrementalSegmentDirectory::decode(&bytes).map(|directory| directory.0).unwrap_or_else(|error| {
+            tracing::warn!(incremental_segment = %at.key, %error, "cannot read the directory of an incremental segment");
             Vec::new()
         });
-    let needed = |slice: &TailSlice| {
+    let needed = |slice: &IncrementalSlice| {
         let log = logs.get(&slice.partition)?;
-        let series = Series { chain: name.chain, node: name.node, number: slice.series };
-        if log.series != Some(series) || slice.end <= log.tail_start {
+        let slice_sequence =
+            SliceSequence { series: name.series, node: name.node, number: slice.slice_sequence };
+        if log.slice_sequence != Some(slice_sequence) || slice.end <= log.incremental_start {
             return None;
         }
         Some((slice.partition, Extent::of_slice(&at, name.bytes, slice)?))

@@ -11,7 +11,8 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use platform::{Pages, Retries, Store, StoreError, Workers};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 use storage::remote::{
-    EpochRange, REMOTE_SEGMENTS_PREFIX, RemoteSegment, RemoteSegmentName, TAILS_PREFIX, TailName,
+    EpochRange, INCREMENTAL_SEGMENTS_PREFIX, IncrementalSegmentName, REMOTE_SEGMENTS_PREFIX,
+    RemoteSegment, RemoteSegmentName,
 };
 
 use super::RestoreError;
@@ -43,12 +44,12 @@ pub struct Source {
     pub name: BackupName,
     /// Its content.
     pub backup: Backup,
-    /// One sentence for each missing or damaged tail, and for each range of missing or damaged remote segments.
+    /// One sentence for each missing or damaged incremental segment, and for each range of missing or damaged remote segments.
     pub missing: Vec<String>,
     /// The remedy for each partition whose consumers would wait at a missing remote segment.
     pub remedies: Vec<String>,
-    /// Its tails that the store has.
-    pub(super) tails: BTreeSet<TailName>,
+    /// Its incremental segments that the store has.
+    pub(super) incremental_segments: BTreeSet<IncrementalSegmentName>,
     /// Its remote segments that the store has, in ascending order.
     remote_segments: BTreeMap<Key, Vec<RemoteSegment>>,
     /// The remote segments that reach beyond the backup's epoch ranges, each with the end of its epoch range. A repair has written them later.
@@ -95,7 +96,7 @@ impl Source {
             backup,
             missing: Vec::new(),
             remedies: Vec::new(),
-            tails: BTreeSet::new(),
+            incremental_segments: BTreeSet::new(),
             remote_segments: BTreeMap::new(),
             overhangs: BTreeMap::new(),
         };
@@ -131,7 +132,7 @@ impl Source {
     /// Finds the objects that it needs. One with an impossible length counts as missing.
     async fn list_objects(&mut self, store: &dyn Store) -> Result<(), RestoreError> {
         let needed = RemoteOffsetRanges::from_iter(self.backup.offset_ranges());
-        for prefix in [REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX] {
+        for prefix in [REMOTE_SEGMENTS_PREFIX, INCREMENTAL_SEGMENTS_PREFIX] {
             let mut pages = Pages::new(store, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await? {
                 for object in page {
@@ -146,10 +147,10 @@ impl Source {
                                 .or_default()
                                 .push(name.remote_segment);
                         }
-                        Some(ObjectName::Tail(name))
-                            if self.backup.tails.binary_search(&name).is_ok() =>
+                        Some(ObjectName::IncrementalSegment(name))
+                            if self.backup.incremental_segments.binary_search(&name).is_ok() =>
                         {
-                            self.tails.insert(name);
+                            self.incremental_segments.insert(name);
                         }
                         _ => {}
                     }
@@ -171,7 +172,9 @@ impl Source {
                     .iter()
                     .map(move |&remote_segment| RemoteSegmentName { partition, remote_segment })
             });
-        remote_segments.map(ObjectName::Run).chain(self.tails.iter().copied().map(ObjectName::Tail))
+        remote_segments
+            .map(ObjectName::Run)
+            .chain(self.incremental_segments.iter().copied().map(ObjectName::IncrementalSegment))
     }
 
     fn forget(&mut self, name: &ObjectName) {
@@ -181,13 +184,13 @@ impl Source {
                 .entry(name.partition)
                 .or_default()
                 .retain(|remote_segment| *remote_segment != name.remote_segment),
-            ObjectName::Tail(name) => _ = self.tails.remove(name),
+            ObjectName::IncrementalSegment(name) => _ = self.incremental_segments.remove(name),
         }
     }
 
     /// Handles the repairs that have joined several lost remote segments into one, which now reaches beyond the end of this backup's epoch range. The
     /// new cluster cannot count such a remote segment, because it writes other records there. So its epoch range ends earlier, and the rest is
-    /// downloaded like a tail.
+    /// downloaded like an incremental segment.
     fn cut_at_overhangs(&mut self) {
         for at in 0..self.backup.logs.len() {
             let log = &self.backup.logs[at];
@@ -198,8 +201,10 @@ impl Source {
                 remote_segments
                     .extract_if(.., |remote_segment| !log.remote.contains(remote_segment)),
             );
-            let Some(gap) =
-                self.missing_remote_segments(log).pop().filter(|gap| gap.end == log.tail_start)
+            let Some(gap) = self
+                .missing_remote_segments(log)
+                .pop()
+                .filter(|gap| gap.end == log.incremental_start)
             else {
                 continue;
             };
@@ -223,7 +228,7 @@ impl Source {
                 .filter(|epoch_range| epoch_range.end > epoch_range.first.max(log.remote.start))
                 .collect();
             log.remote.last_epoch = last_epoch;
-            log.tail_start = gap.start;
+            log.incremental_start = gap.start;
             self.overhangs.insert(log.partition, (remote_segment, gap.end));
         }
     }
@@ -251,8 +256,12 @@ impl Source {
     }
 
     fn describe_missing(&mut self, image: &Image) {
-        for tail in self.backup.tails.iter().filter(|tail| !self.tails.contains(tail)) {
-            self.missing.push(format!("{} is missing or damaged", tail.key()));
+        for incremental_segment in
+            self.backup.incremental_segments.iter().filter(|incremental_segment| {
+                !self.incremental_segments.contains(incremental_segment)
+            })
+        {
+            self.missing.push(format!("{} is missing or damaged", incremental_segment.key()));
         }
         for log in &self.backup.logs {
             let ((id, index), gaps) = (log.partition, self.missing_remote_segments(log));

@@ -27,15 +27,17 @@ use storage::dir::{
 use storage::disk::{Disk, MemDisk};
 use storage::log::{Log, LogConfig, Opening};
 use storage::remote::{
-    EpochRange, EpochRangeId, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
-    Series, TailDirectory, TailName, TailSlice,
+    EpochRange, EpochRangeId, IncrementalSegmentDirectory, IncrementalSegmentName,
+    IncrementalSlice, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
+    SliceSequence,
 };
 
 use super::*;
 
 const ME: NodeId = NodeId(1);
 const TOPIC: TopicId = TopicId(Uuid::from_u128(7));
-const SERIES: Series = Series { chain: Uuid::from_u128(3), node: NodeId(9), number: 5 };
+const SLICE_SEQUENCE: SliceSequence =
+    SliceSequence { series: Uuid::from_u128(3), node: NodeId(9), number: 5 };
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 const TIME: TimestampMs = TimestampMs(1_000);
 const DIRS: [&str; 3] = ["/a", "/b", "/metadata"];
@@ -149,29 +151,33 @@ struct Setup {
 }
 
 impl Setup {
-    /// Each partition has these offsets in its tails.
-    fn new(tails: &[Range<i64>]) -> Self {
+    /// Each partition has these offsets in its incremental segments.
+    fn new(incremental_segments: &[Range<i64>]) -> Self {
         let name = TopicName::new("t").expect("a name");
         let mut backup = Backup::default();
         backup.records.push(TopicRecord { id: TOPIC, name }.into());
-        for (index, tail) in (0..).zip(tails) {
-            let old = [SERIES.node];
+        for (index, incremental_segment) in (0..).zip(incremental_segments) {
+            let old = [SLICE_SEQUENCE.node];
             backup
                 .records
                 .push(PartitionRecord::new(TOPIC, PartitionIndex(index), &old, &old).into());
             let empty = LogBackup::of_remote_segments(
                 (key(index), EPOCH),
                 None,
-                Offset(tail.start),
+                Offset(incremental_segment.start),
                 Coverage::Complete,
             );
-            let series = (!tail.is_empty()).then_some(SERIES);
-            backup.logs.push(LogBackup { end: Offset(tail.end), series, ..empty });
+            let slice_sequence = (!incremental_segment.is_empty()).then_some(SLICE_SEQUENCE);
+            backup.logs.push(LogBackup {
+                end: Offset(incremental_segment.end),
+                slice_sequence,
+                ..empty
+            });
         }
         let kind = BackupKind::Consistent;
         let name = BackupName {
-            round: 4,
-            chain: SERIES.chain,
+            backup_generation: 4,
+            series: SLICE_SEQUENCE.series,
             time: TIME,
             kind,
             cluster_id: "old".into(),
@@ -186,14 +192,14 @@ impl Setup {
         }
     }
 
-    /// Adds a tail, and returns its key.
-    fn add_tail(&mut self, slices: &[(i32, Vec<RecordBatch>)]) -> String {
+    /// Adds an incremental segment, and returns its key.
+    fn add_incremental_segment(&mut self, slices: &[(i32, Vec<RecordBatch>)]) -> String {
         let (mut directory, mut content) = (Vec::new(), Vec::new());
         for (index, batches) in slices {
             let (bytes, Range { start: first, end }) = joined(batches);
-            directory.push(TailSlice {
+            directory.push(IncrementalSlice {
                 partition: key(*index),
-                series: SERIES.number,
+                slice_sequence: SLICE_SEQUENCE.number,
                 first,
                 end,
                 position: content.len() as u64,
@@ -201,10 +207,15 @@ impl Setup {
             });
             content.extend(bytes);
         }
-        let directory = TailDirectory(directory).encode();
+        let directory = IncrementalSegmentDirectory(directory).encode();
         let parts = [directory.clone(), content.clone().into()];
-        let name = TailName::of(SERIES.chain, SERIES.node, self.backup.tails.len() as u64, &parts);
-        self.backup.tails.push(name);
+        let name = IncrementalSegmentName::of(
+            SLICE_SEQUENCE.series,
+            SLICE_SEQUENCE.node,
+            self.backup.incremental_segments.len() as u64,
+            &parts,
+        );
+        self.backup.incremental_segments.push(name);
         self.store
             .objects
             .lock()
@@ -263,9 +274,9 @@ fn varied() -> Setup {
     let compacted = [plain([0, 3, 4, 9, 10, 11, 15, 20]), vec![transactional(29, 4)]].concat();
     setup.add_remote_segment(1, &compacted, true);
     let first = vec![transactional(9, 2), abort(10, 1), transactional(11, 3)];
-    setup.add_tail(&[(0, first), (1, vec![abort(30, 4)])]);
+    setup.add_incremental_segment(&[(0, first), (1, vec![abort(30, 4)])]);
     let second = [vec![transactional(11, 3)], plain(12..16)].concat();
-    setup.add_tail(&[(0, second), (1, vec![transactional(31, 5)])]);
+    setup.add_incremental_segment(&[(0, second), (1, vec![transactional(31, 5)])]);
     setup
 }
 
@@ -332,7 +343,7 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_gets_tails_and_compacted_runs_and_aborts_open_transactions() {
+async fn a_node_gets_incremental_segments_and_compacted_runs_and_aborts_open_transactions() {
     let (mut setup, disk) = (varied(), MemDisk::new());
     let objects = Mutex::new(setup.store.objects.lock().clone());
     setup.store = Arc::new(Memory { objects, is_flaky: true, ..Memory::default() });
@@ -387,19 +398,25 @@ async fn neighboring_slices_share_a_request() {
     let mut setup = Setup::new(&Vec::from_iter(std::iter::repeat_n(0..6, 50)));
     setup.chunk_bytes = CHUNK_BYTES;
     for offset in 0..6 {
-        setup.add_tail(&Vec::from_iter((0..50).map(|index| (index, plain([offset])))));
+        setup.add_incremental_segment(&Vec::from_iter(
+            (0..50).map(|index| (index, plain([offset]))),
+        ));
     }
     setup.restore(&MemDisk::new()).await.expect("it is restored");
     let gets = setup.store.requests.lock().iter().filter(|it| **it == "get").count();
-    assert_eq!(gets, 1 + 2 * 6, "the backup, and the directory and the batches of each tail");
+    assert_eq!(
+        gets,
+        1 + 2 * 6,
+        "the backup, and the directory and the batches of each incremental segment"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted() {
     let mut setup = Setup::new(&[0..6, 0..4]);
-    let first = setup.add_tail(&[(0, plain(0..2)), (1, plain(0..4))]);
-    let second = setup.add_tail(&[(0, plain(2..4))]);
-    setup.add_tail(&[(0, plain(4..6))]);
+    let first = setup.add_incremental_segment(&[(0, plain(0..2)), (1, plain(0..4))]);
+    let second = setup.add_incremental_segment(&[(0, plain(2..4))]);
+    setup.add_incremental_segment(&[(0, plain(4..6))]);
     let (whole, disk) = (MemDisk::new(), MemDisk::new());
     setup.restore(&whole).await.expect("nothing is missing");
 
@@ -415,8 +432,8 @@ async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted()
     let outcome = setup.restore(&disk).await.expect("the loss is accepted");
     assert_eq!(outcome.notes.iter().filter(|note| note.contains("lacks its records")).count(), 2);
     let [whole, lossy] = [&whole, &disk].map(|disk| adopted(disk).expect("restored").image);
-    assert!(!whole.remote().has_rounds_of(lossy.remote()), "they cannot form one cluster");
-    assert!(!lossy.remote().has_rounds_of(whole.remote()));
+    assert!(!whole.remote().has_generations_of(lossy.remote()), "they cannot form one cluster");
+    assert!(!lossy.remote().has_generations_of(whole.remote()));
     assert_eq!(start(&disk), [("t-0".into(), 0..2, Vec::new()), ("t-1".into(), 0..3, Vec::new())]);
 }
 
@@ -425,9 +442,9 @@ async fn a_compacted_log_skips_only_its_missing_and_damaged_objects() {
     let (mut setup, disk) = (Setup::new(&[4..10, 0..0]), MemDisk::new());
     setup.add_remote_segment(0, &plain(0..4), true);
     setup.store.objects.lock().clear();
-    setup.add_tail(&[(0, plain(4..6))]);
-    let second = setup.add_tail(&[(0, plain(6..8))]);
-    setup.add_tail(&[(0, plain(8..10))]);
+    setup.add_incremental_segment(&[(0, plain(4..6))]);
+    let second = setup.add_incremental_segment(&[(0, plain(6..8))]);
+    setup.add_incremental_segment(&[(0, plain(8..10))]);
     let mut damaged = setup.store.objects.lock()[&second].to_vec();
     *damaged.last_mut().expect("a batch") ^= 1;
     setup.store.objects.lock().insert(second, damaged.into());
@@ -458,7 +475,7 @@ async fn a_node_is_restored_only_until_the_new_cluster_has_a_consistent_backup()
 }
 
 #[tokio::test(start_paused = true)]
-async fn missing_history_is_reported_and_leaves_the_tail_intact() {
+async fn missing_history_is_reported_and_leaves_the_incremental_segment_intact() {
     let (mut setup, disk) = (varied(), MemDisk::new());
     setup
         .store
@@ -506,7 +523,7 @@ async fn wrong_arguments_and_dirs_are_refused_before_any_request() {
 
     setup.restore(&disk).await.expect("it is restored");
     setup.store.requests.lock().clear();
-    setup.request.backup.round += 1;
+    setup.request.backup.backup_generation += 1;
     assert!(setup.refusal(&disk).await.contains("from another backup"));
     setup.overrides = vec!["node.id=1", "log.dirs=/a,/b", "metadata.log.dir=/other"];
     assert!(setup.refusal(&disk).await.contains("/a is not empty"));
@@ -538,7 +555,7 @@ async fn a_forged_backup_with_the_right_checksum_is_refused() {
         |it| it.backup.records.extend_from_within(..1),
         |it| it.backup.records.insert(0, TrashTopicRecord { id: TOPIC, deleted_at: TIME }.into()),
         |it| it.backup.logs.reverse(),
-        |it| it.backup.logs[0].tail_start = Offset(i64::MIN),
+        |it| it.backup.logs[0].incremental_start = Offset(i64::MIN),
     ];
     for (index, change) in changes.into_iter().enumerate() {
         let mut setup = varied();
@@ -549,17 +566,18 @@ async fn a_forged_backup_with_the_right_checksum_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_repaired_run_that_reaches_beyond_the_backup_is_downloaded_only_up_to_its_span() {
+async fn a_repaired_remote_segment_that_reaches_beyond_the_backup_is_downloaded_only_up_to_its_epoch_range()
+ {
     let mut setup = Setup::new(std::slice::from_ref(&(10..12)));
     setup.add_remote_segment(0, &plain(4..20), false);
     let epoch_range = EpochRange { end: Offset(10), ..setup.backup.logs[0].remote.epoch_ranges[0] };
     setup.backup.logs[0].remote.epoch_ranges = [epoch_range].into();
-    setup.add_tail(&[(0, vec![transactional(10, 1), transactional(11, 1)])]);
+    setup.add_incremental_segment(&[(0, vec![transactional(10, 1), transactional(11, 1)])]);
     let disk = MemDisk::new();
     let outcome = setup.restore(&disk).await.expect("the repair has the records");
     assert_eq!(
         outcome.aborted_transactions, 1,
-        "the records from offset 10 on are those of the tail"
+        "the records from offset 10 on are those of the incremental segment"
     );
     let adopted = Adopted::read(&disk.any(), Path::new("/metadata"))
         .expect("it is readable")

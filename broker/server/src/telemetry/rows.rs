@@ -276,8 +276,8 @@ observed! {
     BACKUP_AGE: Gauge [] = "sapwood_remote_backup_age_seconds";
     /// Backups of other clusters in the object store. While there is one, this cluster deletes no records there.
     FOREIGN_BACKUPS: Gauge [] = "sapwood_remote_foreign_backups";
-    /// The number of sweeps in a row that have failed. Only the live broker with the lowest id sweeps.
-    FAILED_SWEEPS: Gauge [] = "sapwood_remote_failed_sweeps";
+    /// The number of garbage collections in a row that have failed. Only the live broker with the lowest id collects garbage.
+    FAILED_COLLECTIONS: Gauge [] = "sapwood_remote_failed_garbage_collections";
     /// The number of partitions in the cluster with records that no intact object in the store has.
     DAMAGED_IN_STORE: Gauge [] = "sapwood_remote_damaged_partitions";
     /// 1 if this broker uploads nothing because it cannot read a backup of its cluster in the object store, otherwise 0.

@@ -117,7 +117,7 @@ impl ChoiceArgs {
         let other = match choice.verified {
             Some(_) => "check an older backup with `--verify --backup KEY` (`-o wide` lists them). If the cluster still runs, it repairs \
                         what its disks have once it has read the objects: restart its broker with the lowest id with \
-                        remote.scrub.interval.ms=1 until its next sweep has ended"
+                        remote.scrub.interval.ms=1 until its next garbage collection has ended"
                 .to_owned(),
             None => self.suggest_another(node, to, &choice.clusters, &choice.name).await?,
         };

@@ -34,13 +34,13 @@ const REMOTE_SEGMENTS_PER_PARTITION: i64 = 200_000;
 const EPOCH_RANGE: EpochRangeId = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
 
 const NODE: NodeId = NodeId(1);
-const SWEEPS: u32 = 3;
-const SWEEP_INTERVAL: Duration = Duration::from_secs(400);
+const COLLECTIONS: u32 = 3;
+const GC_INTERVAL: Duration = Duration::from_secs(400);
 
-/// Backups have their default interval. Sweeps are more frequent, but each scrubs its default share.
+/// Backups have their default interval. Garbage collections are more frequent, but each scrubs its default share.
 const SETTINGS: &[&str] = &[
     "remote.store.url=file:///bucket",
-    "remote.sweep.interval.ms=400000",
+    "remote.gc.interval.ms=400000",
     "remote.scrub.interval.ms=288000000",
 ];
 
@@ -85,7 +85,7 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
         read_old_offset(&second).await?.as_millis() as u32,
     );
     Box::pin(claim(&second)).await?;
-    let memory_peak = Box::pin(await_sweeps(&mut second)).await?;
+    let memory_peak = Box::pin(await_collections(&mut second)).await?;
     stage.fault_counts.insert("megabytes more", memory_peak.saturating_sub(memory_before));
     stage.fault_counts.insert(
         "longest seconds between backups",
@@ -108,7 +108,7 @@ fn extend_backup(stage: &Stage) -> Result<BackupName> {
             epoch_ranges: [EpochRange { id: EPOCH_RANGE, first: Offset::ZERO, end }].into(),
             ..RemoteLog::default()
         };
-        log.tail_start = end;
+        log.incremental_start = end;
         log.end = end;
         bucket.apply(|objects| {
             objects.extend(
@@ -166,27 +166,33 @@ async fn read_old_offset(stage: &Stage) -> Result<Duration> {
     Ok(began.elapsed())
 }
 
-/// Writes records until several sweeps in a row have each deleted new garbage. Returns the peak of the memory.
-async fn await_sweeps(stage: &mut Stage) -> Result<u32> {
+/// Writes records until several garbage collections in a row have each deleted new garbage. Returns the peak of the memory.
+async fn await_collections(stage: &mut Stage) -> Result<u32> {
     let live = TopicPartition { topic: topic("live"), partition: PartitionIndex(0) };
     let mut peak = 0;
-    for sweep in 0..SWEEPS {
-        // It comes first in the listing, so only a sweep that begins later finds it.
+    for garbage_collection in 0..COLLECTIONS {
+        // It comes first in the listing, so only a garbage collection that begins later finds it.
         let (key, content) = remote_segment_of(
             (TopicId::ZERO, PartitionIndex(0)),
-            Offset(sweep.into()),
+            Offset(garbage_collection.into()),
             TimestampMs(0),
         );
         stage.world.bucket.apply(|objects| objects.insert(key.clone(), content));
-        let limit = Instant::now() + 2 * SWEEP_INTERVAL;
+        let limit = Instant::now() + 2 * GC_INTERVAL;
         while stage.world.bucket.has(&key) {
-            ensure!(Instant::now() < limit, "sweep {sweep} does not finish");
+            ensure!(
+                Instant::now() < limit,
+                "garbage collection {garbage_collection} does not finish"
+            );
             stage.write(&live, (1, 100), PATIENCE).await?;
             peak = peak.max(resident_megabytes()?);
             sleep(Duration::from_secs(5)).await;
         }
     }
-    ensure!(stage.world.metadata.image().remote().damage().is_empty(), "a sweep has missed a page");
+    ensure!(
+        stage.world.metadata.image().remote().damage().is_empty(),
+        "a garbage collection has missed a page"
+    );
     Ok(peak)
 }
 

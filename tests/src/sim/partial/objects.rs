@@ -1,7 +1,7 @@
 //! The store loses, empties and corrupts objects, and fails pages of its listings (docs/decisions/damaged-objects.md).
 //!
 //! 1. No record is lost while one intact copy exists, on a disk or in the store.
-//! 2. Once a sweep has passed, a backup is shown as good if and only if all its objects are intact.
+//! 2. Once a garbage collection has passed, a backup is shown as good if and only if all its objects are intact.
 //! 3. Such a backup restores exactly.
 
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use server::restore::{Depth, Request, Source};
 use storage::disk::MemDisk;
-use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName, TAILS_PREFIX};
+use storage::remote::{INCREMENTAL_SEGMENTS_PREFIX, REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::{Instant, sleep};
 
 use super::backups::recovery::new_machines;
@@ -46,12 +46,12 @@ pub(super) const CASES: usize = 3 * HARMS.len();
 /// Eight records fill a remote segment.
 const RECORD_BYTES: usize = 9_000;
 
-/// Each sweep reads all objects, and no backup expires by its age.
+/// Each garbage collection reads all objects, and no backup expires by its age.
 const SETTINGS: &[&str] = &[
     "remote.store.url=file:///bucket",
     "remote.object.bytes=65536",
     "remote.backup.interval.ms=2000",
-    "remote.sweep.interval.ms=5000",
+    "remote.gc.interval.ms=5000",
     "remote.scrub.interval.ms=5000",
     "log.retention.check.interval.ms=700",
     "broker.session.timeout.ms=4000",
@@ -129,10 +129,14 @@ fn damage_objects(
     let local_start = local_offsets(stage, tiered).map_or(Offset::ZERO, |offsets| offsets.0);
     let mut only_copies = BTreeMap::new();
     for _ in 0..stage.rng.random_range(1..=3) {
-        let prefix =
-            *[REMOTE_SEGMENTS_PREFIX, REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX, BACKUPS_PREFIX]
-                .choose(&mut stage.rng)
-                .expect("not empty");
+        let prefix = *[
+            REMOTE_SEGMENTS_PREFIX,
+            REMOTE_SEGMENTS_PREFIX,
+            INCREMENTAL_SEGMENTS_PREFIX,
+            BACKUPS_PREFIX,
+        ]
+        .choose(&mut stage.rng)
+        .expect("not empty");
         let objects = stage.world.bucket.objects(prefix);
         // A store without any backup looks like the wrong one.
         let spared = if prefix == BACKUPS_PREFIX { 1 } else { 0 };
@@ -277,7 +281,7 @@ async fn verify(stage: &Stage, name: &BackupName) -> Result<Source> {
     Ok(source)
 }
 
-/// Waits until each backup is shown as it is. That takes one sweep.
+/// Waits until each backup is shown as it is. That takes one garbage collection.
 async fn await_truth(stage: &Stage) -> Result<()> {
     let limit = Instant::now() + PATIENCE;
     loop {

@@ -107,7 +107,7 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
     let roles: &[_] = if is_cluster { &[Both; 3] } else { &[Both] };
     let mut settings = SETTINGS.to_vec();
     if matches!(case, Case::PressureOnActiveSegment | Case::LostRemoteSegment) {
-        settings.push("remote.sweep.interval.ms=30000");
+        settings.push("remote.gc.interval.ms=30000");
     }
     stage.start(case, (roles, 1), &settings).await?;
     let mut scene = Box::pin(Scene::open(stage)).await?;
@@ -337,7 +337,7 @@ impl<'a> Scene<'a> {
     async fn offload_all(&self) -> Result<()> {
         self.set("local.retention.ms", "1").await?;
         let is_done = || self.replicas().iter().all(|it| it.local_start == it.end);
-        self.until("the tail is gone", is_done).await
+        self.until("the incremental segment is gone", is_done).await
     }
 
     /// Asks the leader to offload two segments, as a replica under pressure does.

@@ -25,7 +25,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "self.tier().map_or(local_start, |tier| tier.reach())",
     },
     Planted {
-        fault: "the sweep takes remote segments that the current leader may still commit",
+        fault: "the garbage collection takes remote segments that the current leader may still commit",
         by: By::Tiers,
         file: "broker/engine/src/metadata/image/remote.rs",
         place: "(is_open && «is_ahead»)",
@@ -64,10 +64,10 @@ pub(super) const FAULTS: &[Planted] = &[
         by: By::Backups,
         file: "broker/server/src/backups/attempt.rs",
         place: "«self.run(step, Uuid::nil()).await;»",
-        wrong: "let (this, round) = (&*self, self.broker.image().remote().last_number().cast_signed()); \
+        wrong: "let (this, backup_generation) = (&*self, self.broker.image().remote().last_number().cast_signed()); \
                 let all = [Step::Hold, Step::Offsets, Step::Ends, Step::Compare]; \
                 if step == Step::Hold { join_all(this.brokers.iter().map(|to| async move { for step in all { \
-                let request = TakeBackup { step: step as i8, attempt: this.number, chain: Uuid::nil(), round }; \
+                let request = TakeBackup { step: step as i8, attempt: this.number, series: Uuid::nil(), backup_generation }; \
                 drop(this.call(*to, step, &request).await); } })).await; }",
     },
     Planted {
@@ -86,23 +86,23 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a backup notes the offsets along with the records",
         by: By::Backups,
-        file: "broker/server/src/backups/cut.rs",
-        place: "«broker.partitions.cut_logs(|topic| !is_schemas(topic))»",
-        wrong: "cut.report.coordinators = broker.back_up_coordinators(); \
-                broker.partitions.cut_logs(|topic| !is_schemas(topic))",
+        file: "broker/server/src/backups/snapshot.rs",
+        place: "«broker.partitions.snapshot_logs(|topic| !is_schemas(topic))»",
+        wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
+                broker.partitions.snapshot_logs(|topic| !is_schemas(topic))",
     },
     Planted {
         fault: "a backup notes the offsets after the records",
         by: By::Backups,
-        file: "broker/server/src/backups/cut.rs",
-        place: "cut.logs.extend(«broker.partitions.cut_logs(is_schemas)»)",
-        wrong: "cut.report.coordinators = broker.back_up_coordinators(); \
-                broker.partitions.cut_logs(is_schemas)",
+        file: "broker/server/src/backups/snapshot.rs",
+        place: "snapshot.logs.extend(«broker.partitions.snapshot_logs(is_schemas)»)",
+        wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
+                broker.partitions.snapshot_logs(is_schemas)",
     },
     Planted {
         fault: "a backup ends at the high watermarks",
         by: By::Backups,
-        file: "broker/server/src/logs/remote/tails/cut.rs",
+        file: "broker/server/src/logs/remote/incremental_segments/snapshot.rs",
         place: "let end = «offsets.end»;",
         wrong: "offsets.high_watermark.max(remote.end())",
     },
@@ -136,16 +136,16 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "Offset(i64::MAX)",
     },
     Planted {
-        fault: "the sweep ignores foreign backups",
+        fault: "the garbage collection ignores foreign backups",
         by: By::Backups,
         file: "broker/server/src/backups/listing.rs",
         place: "self.has_own(remote) && «self.foreign(remote).is_empty()»",
         wrong: "true",
     },
     Planted {
-        fault: "the sweep lists the backups before the remote segments",
+        fault: "the garbage collection lists the backups before the remote segments",
         by: By::Backups,
-        file: "broker/server/src/backups/sweep.rs",
+        file: "broker/server/src/backups/garbage_collection.rs",
         place: "let listing = «Listing::fetch(&*remote.bucket).await?»;",
         wrong: "self.listing.clone()",
     },
@@ -190,23 +190,23 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         wrong: "",
     },
     Planted {
-        fault: "the sweep reads no object",
+        fault: "the garbage collection reads no object",
         by: By::DamagedObjects,
-        file: "broker/server/src/backups/sweep.rs",
+        file: "broker/server/src/backups/garbage_collection.rs",
         place: "if «!was_damaged && turn != self.number % turns» {",
         wrong: "!was_damaged",
     },
     Planted {
-        fault: "the sweep does not check the objects of older backups",
+        fault: "the garbage collection does not check the objects of older backups",
         by: By::DamagedObjects,
-        file: "broker/server/src/backups/sweep.rs",
-        place: "missing_tails: «needs.tails.clone()»",
+        file: "broker/server/src/backups/garbage_collection.rs",
+        place: "missing_incremental_segments: «needs.incremental_segments.clone()»",
         wrong: "BTreeSet::new()",
     },
     Planted {
         fault: "damage never ends",
         by: By::DamagedObjects,
-        file: "broker/server/src/backups/sweep.rs",
+        file: "broker/server/src/backups/garbage_collection.rs",
         place: "«known\n                .remote_segments()\n                .without(&self.missing_remote_segments)»",
         wrong: "RemoteOffsetRanges::default()",
     },
@@ -218,9 +218,9 @@ pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
         wrong: "false",
     },
     Planted {
-        fault: "a chain goes on after one of its tails is corrupted",
+        fault: "a chain goes on after one of its incremental segments is corrupted",
         by: By::DamagedObjects,
-        file: "broker/server/src/backups/planner.rs",
+        file: "broker/server/src/backups/backup_coordinator.rs",
         place: "any(|key| «key.starts_with(&prefix)»)",
         wrong: "false",
     },

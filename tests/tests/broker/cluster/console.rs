@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use protocol::ErrorCode;
-use protocol::extension::{CommittedOffsets, DescribeTails, QueryConsole};
+use protocol::extension::{CommittedOffsets, DescribeUnreadRecords, QueryConsole};
 use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first};
 use sapwood_tests::process::{Sapwood, free_port};
 use sapwood_tests::raw_client::RawClient;
@@ -86,6 +86,7 @@ fn a_coordinator_may_ask_for_the_tails_of_a_million_offsets() {
     let broker = Sapwood::start().expect("a broker");
     let offsets = (0..1_000_000).collect();
     let partitions = vec![CommittedOffsets { topic: "unknown".into(), partition: 0, offsets }];
-    let response = RawClient::connect(broker.address()).call(0, &DescribeTails { partitions });
+    let response =
+        RawClient::connect(broker.address()).call(0, &DescribeUnreadRecords { partitions });
     assert_eq!(response.error_code, 0, "{:?}", response.error_message);
 }

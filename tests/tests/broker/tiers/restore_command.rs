@@ -113,18 +113,19 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
     scene.expect(&format!("server restore --dry-run --cluster-id {old}"), 2, "of the old cluster");
 
     let name = BackupName::parse(key).expect("a name");
-    let damaged = BackupName { round: name.round + 1, ..name }.key();
+    let damaged = BackupName { backup_generation: name.backup_generation + 1, ..name }.key();
     fs::write(scene.folder.root().join(&damaged), "damaged").expect("a file");
     scene.expect("server restore --dir empty", 1, &format!("--backup {key}"));
     fs::remove_file(scene.folder.root().join(&damaged)).expect("the file");
 
-    for tail in scene.folder.keys().iter().filter(|key| key.starts_with("tails/")) {
+    for tail in scene.folder.keys().iter().filter(|key| key.starts_with("incremental-segments/")) {
         fs::write(scene.folder.root().join(tail), "x").expect("a file");
     }
     scene.expect("server restore --dir empty", 1, "is missing or damaged");
     scene.expect("server restore --dry-run --accept-loss", 0, "lacks its records from offset 0 on");
 
-    fs::remove_dir_all(scene.folder.root().join("tails")).expect("the tails");
+    fs::remove_dir_all(scene.folder.root().join("incremental-segments"))
+        .expect("the incremental segments");
     scene.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
     fs::remove_dir_all(scene.folder.root().join("backups")).expect("the backups");
     scene.expect("server restore --dry-run", 3, "the store has no backups");

@@ -154,7 +154,7 @@ async fn a_tombstone_stays_until_the_store_has_it() {
 async fn a_broker_that_no_longer_uploads_removes_tombstones() {
     let folder = Folder::create();
     let mut tiered = start(&folder).await;
-    tiered.await_sweeps();
+    tiered.await_collections();
     let restarted = tiered.broker.restart_with(|properties| {
         properties.remove("remote.store.url");
     });

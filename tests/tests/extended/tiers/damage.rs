@@ -10,9 +10,9 @@ use tempfile::TempDir;
 
 use super::{END, HISTORY, LIMIT, Tiered};
 
-/// Keeps the sweep from finding the damage first.
-fn without_sweeps(properties: &mut Properties) {
-    properties.set("remote.sweep.interval.ms", "3153600000000");
+/// Keeps the garbage collection from finding the damage first.
+fn without_gc(properties: &mut Properties) {
+    properties.set("remote.gc.interval.ms", "3153600000000");
 }
 
 /// Writes the history to a new topic, and waits until the store has it too.
@@ -32,9 +32,10 @@ fn commands_in(advice: &str) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn a_run_that_is_empty_or_corrupt_is_uploaded_again_before_its_records_leave_the_disk() {
+async fn a_remote_segment_that_is_empty_or_corrupt_is_uploaded_again_before_its_records_leave_the_disk()
+ {
     let folder = Folder::create();
-    let tiered = Tiered::start_with(&folder, without_sweeps);
+    let tiered = Tiered::start_with(&folder, without_gc);
     upload(&tiered, &folder, "-p 1 -c remote.storage.enable=true");
     let names = folder.remote_segment_names();
     fs::write(folder.root().join(names[1].key()), "").expect("the remote segment is emptied");
@@ -54,13 +55,13 @@ async fn a_run_that_is_empty_or_corrupt_is_uploaded_again_before_its_records_lea
 }
 
 #[tokio::test]
-async fn the_sweep_has_runs_repaired_that_nobody_reads_even_by_a_new_leader() {
+async fn the_garbage_collection_has_runs_repaired_that_nobody_reads_even_by_a_new_leader() {
     let folder = Folder::create();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         _ = properties.set("remote.scrub.interval.ms", "600")
     });
     upload(&tiered, &folder, "-p 1");
-    tiered.await_sweeps();
+    tiered.await_collections();
     assert_eq!(tiered.metric("repaired_segments_total"), 0);
     tiered.broker.kill();
     let names = folder.remote_segment_names();
@@ -79,18 +80,18 @@ async fn the_sweep_has_runs_repaired_that_nobody_reads_even_by_a_new_leader() {
 #[tokio::test]
 async fn no_backup_is_good_until_the_only_copy_is_put_back() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     tiered.await_backup();
     let path = folder.root().join(folder.remote_segment_names()[2].key());
     let content = fs::read(&path).expect("the remote segment");
     fs::write(&path, "").expect("the remote segment is emptied");
 
     assert!(tiered.log.await_advice("records of logs-0").starts_with("put the objects back"));
-    tiered.await_sweeps();
+    tiered.await_collections();
     assert_eq!(
         tiered.metric("damaged_partitions"),
         1,
-        "the alert does not clear between two sweeps"
+        "the alert does not clear between two garbage collections"
     );
     assert!(
         tiered.backup_kinds().iter().all(|kind| kind == "damaged"),
@@ -108,9 +109,9 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
 }
 
 #[tokio::test]
-async fn the_advice_for_a_run_that_is_lost_for_good_keeps_all_other_records() {
+async fn the_advice_for_a_remote_segment_that_is_lost_for_good_keeps_all_other_records() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     let lost = folder.remote_segment_names()[2];
     fs::remove_file(folder.root().join(lost.key())).expect("the remote segment is removed");
 
@@ -179,7 +180,7 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
 #[test]
 fn a_verification_reads_the_damage_that_a_dry_run_misses() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).await_backup();
+    Tiered::with_local_retention(&folder).await_backup();
     let dir = TempDir::new().expect("a directory");
     let mut node = Properties::alone(dir.path());
     folder.configure(&mut node);
@@ -206,7 +207,7 @@ fn a_verification_reads_the_damage_that_a_dry_run_misses() {
 }
 
 #[test]
-fn a_corrupt_tail_spoils_only_the_backups_that_need_it() {
+fn a_corrupt_incremental_segment_spoils_only_the_backups_that_need_it() {
     let folder = Folder::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties.set("remote.backup.keep.ms", "3600000").set("remote.scrub.interval.ms", "1");
@@ -214,13 +215,17 @@ fn a_corrupt_tail_spoils_only_the_backups_that_need_it() {
     tiered.log.create("-p 1");
     tiered.log.write(0..10);
     tiered.await_backup();
-    let tail = folder.keys().into_iter().find(|key| key.starts_with("tails/")).expect("a tail");
-    overwrite(&folder.root().join(tail), 5_000, b"damage");
+    let incremental_segment = folder
+        .keys()
+        .into_iter()
+        .find(|key| key.starts_with("incremental-segments/"))
+        .expect("an incremental segment");
+    overwrite(&folder.root().join(incremental_segment), 5_000, b"damage");
 
     let is_replaced = || {
         let kinds = tiered.backup_kinds();
         (kinds.iter().any(|kind| kind == "damaged") && kinds.last()? == "consistent").then_some(())
     };
-    wait::until_slowly("a new chain", LIMIT, is_replaced)
+    wait::until_slowly("a new incremental series", LIMIT, is_replaced)
         .unwrap_or_else(|_| panic!("{:?}", tiered.backup_kinds()));
 }

@@ -1,16 +1,16 @@
-//! Deletions move the log start, and the sweep removes the unneeded remote segments.
+//! Deletions move the log start, and the garbage collection removes the unneeded remote segments.
 
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
 use sapwood_tests::process::{run_sapwood, wait};
-use storage::remote::TailName;
+use storage::remote::IncrementalSegmentName;
 
 use super::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 #[tokio::test]
-async fn a_trim_inside_a_run_survives_a_crash() {
+async fn a_trim_inside_a_remote_segment_survives_a_crash() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     let mut remote_segments = folder.remote_segments();
     tiered.log.run("topic trim logs -o 1001 -y");
     tiered.crash_and_restart();
@@ -24,7 +24,7 @@ async fn a_trim_inside_a_run_survives_a_crash() {
 }
 
 #[tokio::test]
-async fn retention_takes_whole_runs_by_size_and_by_time() {
+async fn retention_takes_whole_remote_segments_by_size_and_by_time() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_history(&folder);
     let remote_segments = folder.remote_segments();
@@ -80,10 +80,10 @@ fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes(
 #[tokio::test]
 async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     let remote_segments = folder.remote_segments();
     tiered.log.run("topic delete logs -y");
-    tiered.await_sweeps();
+    tiered.await_collections();
     tiered.crash_and_restart();
     assert_eq!(folder.remote_segments(), remote_segments);
 
@@ -91,13 +91,16 @@ async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
     tiered.log.assert_has(0..END).await;
     tiered.log.run("topic delete logs --purge -y");
     await_remote_segments(&folder, &[]);
-    let has_no_tail =
-        || folder.keys().iter().all(|key| TailName::parse(key).is_none()).then_some(());
-    wait::until("the sweep", LIMIT, has_no_tail).expect("no record is left");
+    let has_no_incremental_segment = || {
+        folder.keys().iter().all(|key| IncrementalSegmentName::parse(key).is_none()).then_some(())
+    };
+    wait::until("the garbage collection", LIMIT, has_no_incremental_segment)
+        .expect("no record is left");
 }
 
 #[tokio::test]
-async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_discarded() {
+async fn a_second_cluster_in_the_store_stops_both_garbage_collections_until_its_backups_are_discarded()
+ {
     let folder = Folder::create();
     let first = Tiered::with_history(&folder);
     let own = folder.remote_segments();
@@ -111,7 +114,7 @@ async fn a_second_cluster_in_the_store_stops_both_sweeps_until_its_backups_are_d
         tiered.log.run(&format!("topic trim logs -o {start} -y"));
     }
     for tiered in [&first, &second] {
-        tiered.await_sweeps();
+        tiered.await_collections();
         assert!(tiered.metric("foreign_backups") > 0);
     }
     assert_eq!(folder.remote_segments(), all);

@@ -33,7 +33,7 @@ fn assert_unavailable(log: &Log, offset: i64) {
 #[tokio::test]
 async fn a_partition_that_has_lost_its_directory_continues_after_its_history() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     tiered.broker.stop().expect("the broker stops");
     fs::remove_dir_all(tiered.broker.properties().log_dir().join("logs-0")).expect("it is removed");
     tiered.broker.restart().expect("the broker restarts");
@@ -46,7 +46,7 @@ async fn a_partition_that_has_lost_its_directory_continues_after_its_history() {
 }
 
 #[tokio::test]
-async fn a_new_replica_copies_only_the_tail_and_serves_the_history_when_it_leads() {
+async fn a_new_replica_copies_only_the_incremental_segment_and_serves_the_history_when_it_leads() {
     let folder = Folder::create();
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
@@ -81,9 +81,9 @@ fn segment_bases(dir: &Path) -> Vec<i64> {
 }
 
 #[tokio::test]
-async fn a_missing_or_damaged_run_is_a_retriable_error_until_it_is_trimmed() {
+async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_trimmed() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     let names = folder.remote_segment_names();
     let (missing, damaged) = (names[2], names[5]);
     fs::remove_file(folder.root().join(missing.key())).expect("the remote segment is removed");
@@ -132,7 +132,7 @@ async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
 #[test]
 fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
     // A new leader does not know the times of the remote segments.
     tiered.crash_and_restart();

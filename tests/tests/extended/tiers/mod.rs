@@ -68,7 +68,7 @@ impl Tiered {
     }
 
     /// Like [`Self::with_history`], followed by a tail that is only on the disk.
-    fn with_tail(folder: &Folder) -> Self {
+    fn with_local_retention(folder: &Folder) -> Self {
         let tiered = Self::with_history(folder);
         tiered.log.write(HISTORY..END);
         tiered
@@ -80,11 +80,12 @@ impl Tiered {
         samples.get(&format!("sapwood_remote_{name}")).expect(name) as u64
     }
 
-    /// Waits until the broker has had several chances to sweep. Each takes at most five listings, with its backup.
-    fn await_sweeps(&self) {
+    /// Waits until the broker has had several chances to collect garbage. Each takes at most five listings, with its backup.
+    fn await_collections(&self) {
         let wanted = self.metric("list_requests_total") + 20;
         let have_passed = || (self.metric("list_requests_total") >= wanted).then_some(());
-        wait::until("four sweeps", LIMIT, have_passed).expect("the broker lists the store");
+        wait::until("four garbage collections", LIMIT, have_passed)
+            .expect("the broker lists the store");
     }
 
     fn await_backup(&self) {
@@ -115,7 +116,8 @@ impl Tiered {
 /// Waits until the store has exactly these remote segments.
 #[track_caller]
 fn await_remote_segments(folder: &Folder, wanted: &[RemoteSegment]) {
-    let swept =
-        wait::until("the sweep", LIMIT, || (folder.remote_segments() == wanted).then_some(()));
-    assert!(swept.is_ok(), "the store has {:?}, not {wanted:?}", folder.remote_segments());
+    let collected = wait::until("the garbage collection", LIMIT, || {
+        (folder.remote_segments() == wanted).then_some(())
+    });
+    assert!(collected.is_ok(), "the store has {:?}, not {wanted:?}", folder.remote_segments());
 }

@@ -18,8 +18,8 @@ use super::{END, HISTORY, LIMIT, Tiered};
 async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_crash() {
     let folder = Folder::create();
     let mut tiered = Tiered::start(&folder);
-    let tail = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
-    tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {tail}"));
+    let incremental_segment = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
+    tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {incremental_segment}"));
     // The crash finds some remote segments committed, and probably others that are only uploaded.
     tiered.log.write(0..HISTORY);
     let has_history = || (tiered.log.offset(EARLIEST_LOCAL) > 0).then_some(());
@@ -112,7 +112,7 @@ async fn read_committed_skips_aborted_transactions_that_span_runs_and_stops_at_o
 #[tokio::test]
 async fn a_share_group_gets_each_record_of_the_history_once() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     tiered.log.run("group config set workers share.auto.offset.reset=earliest");
     let (cluster, options) = (tiered.log.client().cluster(), ShareOptions::in_group("workers"));
     let mut consumer = ShareConsumer::new(&cluster, options, vec![Log::topic()]);

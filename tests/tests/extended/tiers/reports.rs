@@ -42,13 +42,13 @@ fn await_lag(log: &Log) -> Value {
     let described = || Some(json(log, "topic describe logs")[0].clone());
     let has_lag = |topic: &Value| topic["upload_lag_bytes"].as_i64() > Some(0);
     wait::until_slowly("the upload lag", LIMIT, || described().filter(has_lag))
-        .expect("the tail waits")
+        .expect("the incremental segment waits")
 }
 
 #[test]
 fn describe_and_usage_show_what_the_store_has() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     let log = &tiered.log;
     let stored: u64 =
         folder.remote_segments().iter().map(|remote_segment| remote_segment.bytes).sum();
@@ -69,7 +69,7 @@ fn describe_and_usage_show_what_the_store_has() {
 #[test]
 fn the_console_shows_the_store() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     await_lag(&tiered.log);
     let stored: u64 =
         folder.remote_segments().iter().map(|remote_segment| remote_segment.bytes).sum();
@@ -136,7 +136,7 @@ fn doctor_only_lists_a_store_that_is_read_only() {
 #[test]
 fn a_group_in_the_history_is_behind_by_the_age_of_its_next_record() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     tiered.log.run("group seek readers -t logs --to start --execute");
     let age = || json(&tiered.log, "group lag")[0]["oldest_unread_ms"].as_i64();
     let minutes =

@@ -10,7 +10,7 @@ use super::{HISTORY, LIMIT, Tiered};
 
 /// A remote segment ends with the batch that fills it, which is the ninth.
 const REMOTE_SEGMENTS: u64 = 15;
-/// Sweeps are due at multiples of their interval since 1970.
+/// Garbage collections are due at multiples of their interval since 1970.
 const CENTURY_MS: &str = "3153600000000";
 
 /// Returns the numbers of PUT, GET, LIST and DELETE requests.
@@ -27,12 +27,12 @@ fn assert_at_most(limits: [u64; 4], now: [u64; 4], counted: &mut [u64; 4]) {
 }
 
 #[tokio::test]
-async fn a_run_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
+async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
     let folder = Folder::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties
             .set("remote.backup.interval.ms", "3600000")
-            .set("remote.sweep.interval.ms", CENTURY_MS);
+            .set("remote.gc.interval.ms", CENTURY_MS);
     });
     // An empty backup announces the cluster, and a consistent one follows.
     let is_ready = || (requests(&tiered)[0] == 2 && folder.backups().len() == 1).then_some(());
@@ -75,15 +75,15 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
         properties
             .set("remote.backup.interval.ms", &INTERVAL_MS.to_string())
             .set("remote.backup.keep.ms", "3600000")
-            .set("remote.sweep.interval.ms", CENTURY_MS);
+            .set("remote.gc.interval.ms", CENTURY_MS);
     });
     // Returns the last round, once its backup has been written and older ones have expired.
     let settle = || {
         (0..3).for_each(|_| tiered.await_backup());
-        folder.backups().last().expect("a backup").round
+        folder.backups().last().expect("a backup").backup_generation
     };
     tiered.log.create(&format!("-p {PARTITIONS}"));
-    let mut round = settle();
+    let mut backup_generation = settle();
 
     for partitions in [1, PARTITIONS, 0] {
         let (began, mut counted) = (wait::now(), requests(&tiered));
@@ -92,17 +92,17 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
         if partitions > 0 {
             tiered.log.client().write(records).await.expect("the records are acknowledged");
         }
-        let before = std::mem::replace(&mut round, settle());
-        let backups = round - before;
+        let before = std::mem::replace(&mut backup_generation, settle());
+        let backups = backup_generation - before;
         assert!(backups < 50 && (backups == 0) == (partitions == 0), "{backups} backups");
 
-        // Each interval lists the backups. A backup writes a tail and itself, lists the tails, and lets an older one expire.
+        // Each interval lists the backups. A backup writes an incremental segment and itself, lists the incremental segments, and lets an older one expire.
         let now = requests(&tiered);
         let intervals = began.elapsed().as_millis() as u64 / INTERVAL_MS + 2;
         assert_at_most([2 * backups, 0, backups + intervals, backups], now, &mut counted);
     }
     assert!(
-        folder.keys().iter().any(|key| key.starts_with("tails/"))
+        folder.keys().iter().any(|key| key.starts_with("incremental-segments/"))
             && folder.remote_segments().is_empty()
     );
 }

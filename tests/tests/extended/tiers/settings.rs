@@ -32,7 +32,7 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
         folder.remote_segments().into_iter().find(|remote_segment| remote_segment.end.get() > 3_000)
     };
     wait::until("the uploads", LIMIT, is_uploaded).expect("the topic is backed up");
-    tiered.await_sweeps();
+    tiered.await_collections();
     log.await_retention().await;
 
     let offsets = [EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD].map(|it| log.offset(it));
@@ -44,7 +44,7 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
 #[tokio::test]
 async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
     let folder = Folder::create();
-    let tiered = Tiered::with_tail(&folder);
+    let tiered = Tiered::with_local_retention(&folder);
     let (log, disable) = (&tiered.log, "topic alter logs -c remote.storage.enable=false");
     assert_refused(log, disable, "remote.log.delete.on.disable");
     assert_refused(log, "topic alter logs -c remote.backup.enable=false", "remote.backup.enable");

@@ -161,7 +161,7 @@ fn the_trash_keeps_a_remote_log_until_the_purge() {
 #[test]
 fn the_feature_is_required_and_stays_enabled_once_it_is_used() {
     let mut harness = with_topic();
-    let backup = BeginBackup { chain: Uuid::from_u128(1), time: TimestampMs(0) };
+    let backup = BeginBackup { series: Uuid::from_u128(1), time: TimestampMs(0) };
     set_level(&mut harness, 0).expect("it was not used");
     let proposals = vec![proposal(&harness, 0, (0, 10))];
     assert_eq!(code(harness.call(UpdateRemoteLogs { proposals })), ErrorCode::InvalidRequest);
@@ -175,13 +175,13 @@ fn the_feature_is_required_and_stays_enabled_once_it_is_used() {
 }
 
 #[test]
-fn rounds_ascend_across_own_and_claimed_chains() {
+fn generations_ascend_across_own_and_claimed_series() {
     let mut harness = with_topic();
     let ([own, foreign], time) = ([1, 2].map(Uuid::from_u128), TimestampMs(0));
-    assert_eq!(harness.call(BeginBackup { chain: own, time }).expect("begun"), 1);
+    assert_eq!(harness.call(BeginBackup { series: own, time }).expect("begun"), 1);
     let backups = vec![(foreign, 7), (foreign, 5)];
     harness.call(ClaimBackups { backups, time }).expect("claimed");
-    assert_eq!(harness.call(BeginBackup { chain: own, time }).expect("begun"), 8);
+    assert_eq!(harness.call(BeginBackup { series: own, time }).expect("begun"), 8);
     let image = Image::default().apply(&harness.controller.image().to_records());
     assert!(image.remote().has_begun(foreign, 7) && !image.remote().has_begun(foreign, 8));
 }

@@ -1,7 +1,7 @@
 //! A random test of two replicas, the controller and a store.
 //!
 //! Elections are unclean, disks are lost, and a deposed leader continues until it reads the metadata. Proposals, listings, writes and the
-//! deletions of the sweep are lost, late or repeated.
+//! deletions of the garbage collection are lost, late or repeated.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -22,7 +22,8 @@ use super::remote::{KEY, begin_epoch, epoch, submit, with_topic};
 use crate::controller::RemoteProposal;
 use crate::machine::Instant;
 use crate::partition::{
-    Circumstances, LeaderOffsets, Leadership, Offload, Partition, Policy, Reason, Tail, Truncation,
+    Circumstances, LeaderOffsets, Leadership, LocalRetention, Offload, Partition, Policy, Reason,
+    Truncation,
 };
 
 const NOW: TimestampMs = TimestampMs(0);
@@ -57,7 +58,7 @@ struct World {
     puts: Vec<Put>,
     proposals: Vec<RemoteProposal>,
     listings: Vec<Listing>,
-    /// The keys that a sweep has chosen.
+    /// The keys that a garbage collection has chosen.
     garbage: Vec<String>,
     /// Each record that has ever counted.
     counted: BTreeMap<Offset, RecordBatch>,
@@ -347,7 +348,11 @@ impl World {
 }
 
 fn tiered() -> Circumstances {
-    let policy = Policy { deletes: true, tail: Some(Tail::default()), ..Policy::default() };
+    let policy = Policy {
+        deletes: true,
+        local_retention: Some(LocalRetention::default()),
+        ..Policy::default()
+    };
     Circumstances { policy, ..Circumstances::default() }
 }
 

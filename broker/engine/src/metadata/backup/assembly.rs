@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
-use storage::remote::{RemoteUpdate, TailName};
+use storage::remote::{IncrementalSegmentName, RemoteUpdate};
 
 use super::{Backup, BackupKind, CoordinatorBackup, Coverage, LogBackup};
 use crate::metadata::codec::structs;
@@ -22,12 +22,12 @@ pub struct BrokerReport {
     pub quiet: Vec<(PartitionIndex, LeaderEpoch)>,
     /// The transactions that were open in its undeleted partitions, and whose markers no coordinator waits for.
     pub held: Vec<(Key, ProducerId)>,
-    /// All tails that it has written in this chain.
-    pub tails: Vec<TailName>,
+    /// All incremental segments that it has written in this incremental series.
+    pub incremental_segments: Vec<IncrementalSegmentName>,
 }
 
 structs! {
-    BrokerReport { logs, coordinators, quiet, held, tails }
+    BrokerReport { logs, coordinators, quiet, held, incremental_segments }
 }
 
 /// A backup that may lack partitions and coordinators.
@@ -49,14 +49,14 @@ impl Assembly {
         is_backed_up: impl Fn(&TopicName) -> bool,
     ) -> Self {
         let (mut this, mut reported) = (Self::default(), Reported::default());
-        for BrokerReport { logs, coordinators, quiet, held, tails } in reports {
+        for BrokerReport { logs, coordinators, quiet, held, incremental_segments } in reports {
             this.check_missed_markers(image, &held);
             reported.logs.extend(logs.into_iter().map(|it| ((it.partition, it.leader_epoch), it)));
             for it in coordinators {
                 reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
             }
             reported.quiet.extend(quiet);
-            this.backup.tails.extend(tails);
+            this.backup.incremental_segments.extend(incremental_segments);
         }
         for topic in image.topics().iter() {
             match topic.name.as_str() {
@@ -104,11 +104,17 @@ impl Assembly {
         backup.coordinators.extend(previous.coordinators.iter().filter(is_missing).cloned());
         backup.coordinators.sort_by_key(place);
 
-        let series = backup.logs.iter().filter_map(|log| log.series);
-        let writers = BTreeSet::from_iter(series.map(|series| (series.chain, series.node)));
-        let tails = BTreeSet::from_iter(backup.tails.iter().chain(&previous.tails).copied());
-        let is_needed = |tail: &TailName| writers.contains(&(tail.chain, tail.node));
-        backup.tails = tails.into_iter().filter(is_needed).collect();
+        let slice_sequence = backup.logs.iter().filter_map(|log| log.slice_sequence);
+        let writers = BTreeSet::from_iter(
+            slice_sequence.map(|slice_sequence| (slice_sequence.series, slice_sequence.node)),
+        );
+        let incremental_segments = BTreeSet::from_iter(
+            backup.incremental_segments.iter().chain(&previous.incremental_segments).copied(),
+        );
+        let is_needed = |incremental_segment: &IncrementalSegmentName| {
+            writers.contains(&(incremental_segment.series, incremental_segment.node))
+        };
+        backup.incremental_segments = incremental_segments.into_iter().filter(is_needed).collect();
         backup
     }
 
@@ -207,7 +213,7 @@ fn carry_over(remote_segments: LogBackup, previous: &Backup) -> LogBackup {
     }
     let mut log = earlier.clone();
     log.remote.apply(&log.remote.admit(RemoteUpdate::start_at(remote_segments.remote.start)));
-    log.tail_start = log.tail_start.max(log.remote.end());
+    log.incremental_start = log.incremental_start.max(log.remote.end());
     if log.coverage == Coverage::Complete {
         log.coverage = Coverage::Behind;
     }

@@ -27,7 +27,7 @@ impl Backup {
 fn has_possible_offsets(log: &LogBackup) -> bool {
     let epoch_ranges =
         log.remote.epoch_ranges.iter().flat_map(|epoch_range| [epoch_range.first, epoch_range.end]);
-    let mut offsets = epoch_ranges.chain([log.remote.start, log.tail_start, log.end]);
+    let mut offsets = epoch_ranges.chain([log.remote.start, log.incremental_start, log.end]);
     offsets.all(|offset| (Offset::ZERO..OFFSET_MAX).contains(&offset))
 }
 

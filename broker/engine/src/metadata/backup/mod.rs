@@ -6,7 +6,7 @@ mod name;
 
 use bytes::Bytes;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
-use storage::remote::{RemoteLog, Series, TailName};
+use storage::remote::{IncrementalSegmentName, RemoteLog, SliceSequence};
 
 pub use self::assembly::{Assembly, BrokerReport};
 pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
@@ -23,14 +23,14 @@ const CHECKED_FROM: usize = 8;
 /// The content of a backup. An [empty](BackupKind::Empty) one has the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Backup {
-    /// The records that create its image from an empty one, without remote logs and chains.
+    /// The records that create its image from an empty one, without remote logs and incremental series.
     pub records: Vec<Record>,
     /// The partitions of all topics except the coordinators', including those in the trash, in ascending order.
     pub logs: Vec<LogBackup>,
     /// The group and share coordinators, in ascending order.
     pub coordinators: Vec<CoordinatorBackup>,
-    /// The tails that may have batches of those partitions, in ascending order.
-    pub tails: Vec<TailName>,
+    /// The incremental segments that may have batches of those partitions, in ascending order.
+    pub incremental_segments: Vec<IncrementalSegmentName>,
     /// The defaults of the broker that has taken it. They may come from a configuration file, which is lost with the cluster.
     pub defaults: Option<RetentionDefaults>,
 }
@@ -52,7 +52,7 @@ pub struct RetentionDefaults {
 ///
 /// ```text
 /// remote.start       remote.end()    tail_start        end
-///      │───── runs ───────│── lost ──────│─── tails ────│
+///      │───── runs ───────│── lost ──────│─── incremental segments ────│
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogBackup {
@@ -62,12 +62,12 @@ pub struct LogBackup {
     pub leader_epoch: LeaderEpoch,
     /// The log start offset, and the remote segments.
     pub remote: RemoteLog,
-    /// The first offset that tails supply. It exceeds the end of `remote` only if the leader had lost records.
-    pub tail_start: Offset,
+    /// The first offset that incremental segments supply. It exceeds the end of `remote` only if the leader had lost records.
+    pub incremental_start: Offset,
     /// The log end offset.
     pub end: Offset,
-    /// The batches from `tail_start` to `end`. It is `None` if those are equal.
-    pub series: Option<Series>,
+    /// The batches from `incremental_start` to `end`. It is `None` if those are equal.
+    pub slice_sequence: Option<SliceSequence>,
     /// The part of the partition's records that it has.
     pub coverage: Coverage,
 }
@@ -106,10 +106,10 @@ pub struct CoordinatorRecord {
 }
 
 structs! {
-    LogBackup { partition, leader_epoch, remote, tail_start, end, series, coverage }
+    LogBackup { partition, leader_epoch, remote, incremental_start, end, slice_sequence, coverage }
     CoordinatorBackup { topic, partition, leader_epoch, records }
-    Series { chain, node, number }
-    TailName { chain, node, number, directory_bytes, bytes, crc }
+    SliceSequence { series, node, number }
+    IncrementalSegmentName { series, node, number, directory_bytes, bytes, crc }
     RetentionDefaults { ms, bytes, compacts, deletes }
 }
 
@@ -165,7 +165,7 @@ impl Backup {
         out.push(VERSION);
         self.logs.put(&mut out);
         self.coordinators.put(&mut out);
-        self.tails.put(&mut out);
+        self.incremental_segments.put(&mut out);
         self.defaults.put(&mut out);
         let features = self.records.iter().filter(|it| matches!(it, Record::Feature(_)));
         let features = Image::default().apply(&Vec::from_iter(features.cloned()));
@@ -197,7 +197,7 @@ impl Backup {
         Ok(Self {
             logs: Field::take(input)?,
             coordinators: Field::take(input)?,
-            tails: Field::take(input)?,
+            incremental_segments: Field::take(input)?,
             defaults: Field::take(input)?,
             records: framing::decode(input.bytes(input.left())?)?,
         })
@@ -228,7 +228,15 @@ impl LogBackup {
             remote.start = remote.start.max(end);
         }
         let end = remote.end();
-        Self { partition, leader_epoch, remote, tail_start: end, end, series: None, coverage }
+        Self {
+            partition,
+            leader_epoch,
+            remote,
+            incremental_start: end,
+            end,
+            slice_sequence: None,
+            coverage,
+        }
     }
 }
 

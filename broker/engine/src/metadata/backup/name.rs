@@ -15,10 +15,10 @@ pub const BACKUPS_PREFIX: &str = "backups/";
 /// The name of a backup in the store. Later backups of a cluster compare greater.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BackupName {
-    /// The number of its round.
-    pub round: u64,
-    /// The chain of its round.
-    pub chain: Uuid,
+    /// The number of its backup generation.
+    pub backup_generation: u64,
+    /// The incremental series of its backup generation.
+    pub series: Uuid,
     /// The time at which it was taken.
     pub time: TimestampMs,
     /// Its kind.
@@ -52,19 +52,21 @@ impl BackupKind {
 impl BackupName {
     /// Returns the key of the object.
     pub fn key(&self) -> String {
-        let Self { round, chain, time, kind, cluster_id } = self;
-        let (chain, time, kind) = (chain.simple(), time.get(), kind.name());
-        format!("{BACKUPS_PREFIX}{cluster_id}/{round:020}_{chain}_{time}_{kind}")
+        let Self { backup_generation, series, time, kind, cluster_id } = self;
+        let (series, time, kind) = (series.simple(), time.get(), kind.name());
+        format!("{BACKUPS_PREFIX}{cluster_id}/{backup_generation:020}_{series}_{time}_{kind}")
     }
 
     /// Parses a key. Returns `None` unless [`Self::key`] could have returned it.
     pub fn parse(key: &str) -> Option<Self> {
         let (cluster_id, name) = key.strip_prefix(BACKUPS_PREFIX)?.rsplit_once('/')?;
-        let [round, chain, time, kind] = Vec::from_iter(name.split('_'))[..] else { return None };
+        let [backup_generation, series, time, kind] = Vec::from_iter(name.split('_'))[..] else {
+            return None;
+        };
         let kinds = [BackupKind::Empty, BackupKind::Inconsistent, BackupKind::Consistent];
         let name = Self {
-            round: round.parse().ok()?,
-            chain: Uuid::try_parse(chain).ok()?,
+            backup_generation: backup_generation.parse().ok()?,
+            series: Uuid::try_parse(series).ok()?,
             time: TimestampMs(time.parse().ok()?),
             kind: kinds.into_iter().find(|it| it.name() == kind)?,
             cluster_id: cluster_id.into(),
@@ -72,9 +74,9 @@ impl BackupName {
         (name.key() == key).then_some(name)
     }
 
-    /// Returns whether the metadata has its round. Otherwise it is *foreign*. The cluster id does not matter: a copy of the disks has
+    /// Returns whether the metadata has its backup generation. Otherwise it is *foreign*. The cluster id does not matter: a copy of the disks has
     /// the same one, and a claimed backup has another.
     pub fn is_own(&self, remote: &Remote) -> bool {
-        remote.has_begun(self.chain, self.round)
+        remote.has_begun(self.series, self.backup_generation)
     }
 }

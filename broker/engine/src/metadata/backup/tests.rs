@@ -11,7 +11,7 @@ use crate::metadata::{
 const LOGS: (TopicId, PartitionIndex) = (TopicId(Uuid::from_u128(1)), PartitionIndex(0));
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 const NODE: NodeId = NodeId(3);
-const CHAIN: Uuid = Uuid::from_u128(9);
+const SERIES: Uuid = Uuid::from_u128(9);
 
 /// Every later release must read these bytes.
 const GOLDEN: &str = "\
@@ -59,7 +59,7 @@ fn report() -> BrokerReport {
     remote.apply(&remote_segments_from(40));
     let log = LogBackup {
         end: Offset(99),
-        series: Some(Series { chain: CHAIN, node: NODE, number: 5 }),
+        slice_sequence: Some(SliceSequence { series: SERIES, node: NODE, number: 5 }),
         ..LogBackup::of_remote_segments(
             (LOGS, EPOCH),
             Some(&remote),
@@ -78,8 +78,8 @@ fn report() -> BrokerReport {
         coordinators: vec![coordinator],
         quiet: vec![(PartitionIndex(0), EPOCH)],
         held: Vec::new(),
-        tails: vec![TailName {
-            chain: CHAIN,
+        incremental_segments: vec![IncrementalSegmentName {
+            series: SERIES,
             node: NODE,
             number: 6,
             directory_bytes: 70,
@@ -90,12 +90,12 @@ fn report() -> BrokerReport {
 }
 
 fn backup() -> Backup {
-    let BrokerReport { logs, coordinators, tails, .. } = report();
+    let BrokerReport { logs, coordinators, incremental_segments, .. } = report();
     Backup {
         records: vec![ClusterRecord { cluster_id: "c".into() }.into()],
         logs,
         coordinators,
-        tails,
+        incremental_segments,
         defaults: Some(RetentionDefaults { ms: 7, bytes: -1, compacts: false, deletes: true }),
     }
 }
@@ -122,7 +122,10 @@ fn a_backup_that_is_cut_or_damaged_anywhere_is_refused() {
 fn only_the_exact_key_of_a_backup_parses() {
     let key = "backups/a_b/00000000000000000012_0000000000000000000000000000000f_70_consistent";
     let name = BackupName::parse(key).expect("it is a backup");
-    assert_eq!((name.round, name.time, name.kind), (12, TimestampMs(70), BackupKind::Consistent));
+    assert_eq!(
+        (name.backup_generation, name.time, name.kind),
+        (12, TimestampMs(70), BackupKind::Consistent)
+    );
     for other in [format!("{key}.bak"), key.replace("/00", "/0"), key.replace("a_b/", "")] {
         assert_eq!(BackupName::parse(&other), None, "{other}");
     }
@@ -169,7 +172,10 @@ fn an_old_transaction_of_an_undeleted_topic_is_a_flaw_only_once_it_has_committed
 #[test]
 fn the_previous_backup_fills_the_gaps_without_reviving_deleted_records() {
     let filled = Assembly::new(&image(60), Vec::new(), |_| true).finish(&backup());
-    assert_eq!((&filled.coordinators, &filled.tails), (&backup().coordinators, &backup().tails));
+    assert_eq!(
+        (&filled.coordinators, &filled.incremental_segments),
+        (&backup().coordinators, &backup().incremental_segments)
+    );
     let log = &filled.logs[0];
     assert_eq!(
         (log.remote.start, log.end, log.coverage),
@@ -178,10 +184,10 @@ fn the_previous_backup_fills_the_gaps_without_reviving_deleted_records() {
 }
 
 #[test]
-fn a_topic_without_a_backup_needs_no_leader_and_keeps_no_tail() {
+fn a_topic_without_a_backup_needs_no_leader_and_keeps_no_incremental_segment() {
     let report = BrokerReport { logs: Vec::new(), ..report() };
     let assembly = Assembly::new(&image(40), vec![report], |_| false);
     assert_eq!(assembly.kind(), BackupKind::Consistent);
     let filled = assembly.finish(&backup());
-    assert_eq!((filled.logs[0].end, filled.tails), (Offset(90), Vec::new()));
+    assert_eq!((filled.logs[0].end, filled.incremental_segments), (Offset(90), Vec::new()));
 }

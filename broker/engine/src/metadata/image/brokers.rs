@@ -64,7 +64,7 @@ impl Brokers {
     }
 
     /// Returns whether the broker runs the tasks of the whole cluster: it is the live one with the lowest id.
-    pub fn is_planner(&self, id: NodeId) -> bool {
+    pub fn is_lowest_live_broker(&self, id: NodeId) -> bool {
         self.active().next().is_some_and(|first| first.id == id)
     }
 

@@ -45,7 +45,7 @@ pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;
 pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
-pub use remote::{Remote, Round};
+pub use remote::{BackupGeneration, Remote};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};
 pub use trash::{Restored, Trash, TrashedTopic};

@@ -9,30 +9,30 @@ use crate::metadata::damage::{Damage, RemoteOffsetRange};
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{BackupRecord, DamageRecord, Record, RemoteLogRecord};
 
-/// The number of chains that are remembered. A new one begins every hour.
-const CHAINS_MAX: usize = 4_096;
+/// The number of incremental series that are remembered. A new one begins every hour.
+const SERIES_MAX: usize = 4_096;
 
-/// The remote logs of live and deleted topics, the chains of backups, and the known damage.
+/// The remote logs of live and deleted topics, the incremental series, and the known damage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Remote {
     logs: ChunkedMap<(TopicId, PartitionIndex), RemoteLog>,
-    chains: ChunkedMap<Uuid, Round>,
+    all_series: ChunkedMap<Uuid, BackupGeneration>,
     damage: Damage,
 }
 
-/// The last round of a chain: of the backups that one process has taken within an hour. Its backup may not have been written.
+/// The last backup generation of an incremental series: of the backups that one process has taken within an hour. Its backup may not have been written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Round {
-    /// Counts the rounds of all chains.
+pub struct BackupGeneration {
+    /// Counts the backup generations of all incremental series.
     pub number: u64,
     /// The time at which it began.
     pub time: TimestampMs,
 }
 
 impl Remote {
-    /// Returns whether there is neither a remote log nor a chain.
+    /// Returns whether there is neither a remote log nor an incremental series.
     pub fn is_empty(&self) -> bool {
-        self.logs.is_empty() && self.chains.is_empty()
+        self.logs.is_empty() && self.all_series.is_empty()
     }
 
     /// Returns the remote log of a partition, if it is uploaded.
@@ -71,29 +71,29 @@ impl Remote {
         partitions
     }
 
-    /// Returns the last round of a chain, if the chain is this cluster's.
-    pub fn round(&self, chain: Uuid) -> Option<Round> {
-        self.chains.get(&chain).copied()
+    /// Returns the last backup generation of an incremental series, if the incremental series is this cluster's.
+    pub fn backup_generation(&self, series: Uuid) -> Option<BackupGeneration> {
+        self.all_series.get(&series).copied()
     }
 
-    /// Returns the last round of all.
-    pub fn last_round(&self) -> Option<Round> {
-        self.chains.values().copied().max_by_key(|round| round.number)
+    /// Returns the last backup generation of all.
+    pub fn last_generation(&self) -> Option<BackupGeneration> {
+        self.all_series.values().copied().max_by_key(|backup_generation| backup_generation.number)
     }
 
-    /// Returns the number of that round, or 0.
+    /// Returns the number of that backup generation, or 0.
     pub fn last_number(&self) -> u64 {
-        self.last_round().map_or(0, |last| last.number)
+        self.last_generation().map_or(0, |last| last.number)
     }
 
-    /// Returns whether this cluster has begun a round. If not, its backup is *foreign*: another cluster uses the bucket.
-    pub fn has_begun(&self, chain: Uuid, number: u64) -> bool {
-        self.round(chain).is_some_and(|last| number <= last.number)
+    /// Returns whether this cluster has begun a backup generation. If not, its backup is *foreign*: another cluster uses the bucket.
+    pub fn has_begun(&self, series: Uuid, number: u64) -> bool {
+        self.backup_generation(series).is_some_and(|last| number <= last.number)
     }
 
-    /// Returns whether it has begun all rounds that another image has.
-    pub fn has_rounds_of(&self, other: &Self) -> bool {
-        other.chains.iter().all(|(chain, last)| self.has_begun(*chain, last.number))
+    /// Returns whether it has begun all backup generations that another image has.
+    pub fn has_generations_of(&self, other: &Self) -> bool {
+        other.all_series.iter().all(|(series, last)| self.has_begun(*series, last.number))
     }
 
     /// Returns whether a remote segment counts.
@@ -113,13 +113,16 @@ impl Remote {
     }
 
     pub(super) fn fold_backup(&mut self, record: &BackupRecord) {
-        self.chains.insert(record.chain, Round { number: record.round, time: record.time });
-        if self.chains.len() > CHAINS_MAX {
-            // A claimed chain may have any number.
-            let others = self.chains.iter().filter(|(chain, _)| **chain != record.chain);
-            let oldest = others.min_by_key(|(_, round)| round.time);
-            if let Some(chain) = oldest.map(|(chain, _)| *chain) {
-                self.chains.remove(&chain);
+        self.all_series.insert(
+            record.series,
+            BackupGeneration { number: record.backup_generation, time: record.time },
+        );
+        if self.all_series.len() > SERIES_MAX {
+            // A claimed incremental series may have any number.
+            let others = self.all_series.iter().filter(|(series, _)| **series != record.series);
+            let oldest = others.min_by_key(|(_, backup_generation)| backup_generation.time);
+            if let Some(series) = oldest.map(|(series, _)| *series) {
+                self.all_series.remove(&series);
             }
         }
     }
@@ -139,8 +142,15 @@ impl Remote {
             let record = |update| RemoteLogRecord { topic_id, partition, update: Some(update) };
             records.extend(log.to_updates().into_iter().map(record).map(Record::from));
         }
-        for (&chain, round) in self.chains.iter() {
-            records.push(BackupRecord { chain, round: round.number, time: round.time }.into());
+        for (&series, backup_generation) in self.all_series.iter() {
+            records.push(
+                BackupRecord {
+                    series,
+                    backup_generation: backup_generation.number,
+                    time: backup_generation.time,
+                }
+                .into(),
+            );
         }
         for item in self.damage.items() {
             records.push(DamageRecord { item, is_damaged: true }.into());
@@ -154,10 +164,10 @@ impl Image {
         &self.remote
     }
 
-    /// Returns whether two images are equal apart from their chains of backups. It skips the parts that they share.
-    pub fn differs_only_in_chains(&self, other: &Self) -> bool {
+    /// Returns whether two images are equal apart from their incremental series. It skips the parts that they share.
+    pub fn differs_only_in_series(&self, other: &Self) -> bool {
         let mut this = self.clone();
-        this.remote.chains = other.remote.chains.clone();
+        this.remote.all_series = other.remote.all_series.clone();
         this == *other
     }
 

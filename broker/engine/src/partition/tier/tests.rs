@@ -6,7 +6,7 @@ use storage::remote::{RemoteLog, RemoteSegment};
 use crate::machine::Instant;
 use crate::partition::tests::{Woken, led, trim};
 use crate::partition::{
-    Circumstances, Leadership, Offload, Offloaded, Partition, Policy, Reason, Tail,
+    Circumstances, Leadership, LocalRetention, Offload, Offloaded, Partition, Policy, Reason,
 };
 
 /// The size of a batch in [`led`].
@@ -42,7 +42,11 @@ fn commit(partition: &mut Partition<Woken>) -> RemoteLog {
 }
 
 fn tiered() -> Circumstances {
-    let policy = Policy { deletes: true, tail: Some(Tail::default()), ..Policy::default() };
+    let policy = Policy {
+        deletes: true,
+        local_retention: Some(LocalRetention::default()),
+        ..Policy::default()
+    };
     Circumstances { policy, ..Circumstances::default() }
 }
 
@@ -69,7 +73,7 @@ fn lead(partition: &mut Partition<Woken>, epoch: i32, remote: &RemoteLog) {
 }
 
 #[test]
-fn a_leader_offloads_only_runs_that_are_committed_and_known() {
+fn a_leader_offloads_only_remote_segments_that_are_committed_and_known() {
     let mut partition = synced(10);
     let remote_segments = vec![upload(&mut partition, 4), upload(&mut partition, 8)];
     assert_eq!(offload(&mut partition, 2), 0, "nothing is committed");
@@ -88,7 +92,7 @@ fn a_leader_offloads_only_runs_that_are_committed_and_known() {
 }
 
 #[test]
-fn records_stay_on_the_disk_until_their_runs_are_confirmed() {
+fn records_stay_on_the_disk_until_their_remote_segments_are_confirmed() {
     let mut partition = synced(10);
     upload(&mut partition, 4);
     upload(&mut partition, 8);
@@ -106,7 +110,7 @@ fn records_stay_on_the_disk_until_their_runs_are_confirmed() {
 }
 
 #[test]
-fn the_repair_of_the_local_part_of_a_run_hides_that_part() {
+fn the_repair_of_the_local_part_of_a_remote_segment_hides_that_part() {
     let mut partition = synced(10);
     let damaged = upload(&mut partition, 4);
     let next = upload(&mut partition, 8);
@@ -203,7 +207,7 @@ fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
 }
 
 #[test]
-fn the_cleaner_hurries_a_run_only_for_tombstones_that_expire_within_a_day() {
+fn the_cleaner_hurries_a_remote_segment_only_for_tombstones_that_expire_within_a_day() {
     let mut partition = synced(10);
     partition.plan_full_copy();
     for (delete_retention_ms, is_awaited) in [(86_400_000, false), (86_399_999, true)] {
@@ -223,7 +227,7 @@ fn a_compacted_log_has_no_history() {
 }
 
 #[test]
-fn a_new_leader_continues_the_runs_of_a_compacted_log() {
+fn a_new_leader_continues_the_remote_segments_of_a_compacted_log() {
     let (_, _, old) = copied(6);
     let mut partition = synced(10);
     lead(&mut partition, 2, &old);
@@ -235,7 +239,7 @@ fn a_new_leader_continues_the_runs_of_a_compacted_log() {
 
 /// After an unclean election, its start would hide the first records of this log from the backup.
 #[test]
-fn no_log_continues_a_compacted_one_whose_runs_have_expired() {
+fn no_log_continues_a_compacted_one_whose_remote_segments_have_expired() {
     let (mut other, ..) = copied(6);
     trim(&mut other, 6).expect("allowed");
     assert!(synced(10).diverges_from(&commit(&mut other)));
@@ -250,7 +254,7 @@ fn bloated_runs_are_replaced_and_become_garbage() {
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(0));
     let remote_segment = upload(&mut partition, 4);
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(4));
-    assert!(old.may_gain(&remote_segment), "the sweep spares the copy");
+    assert!(old.may_gain(&remote_segment), "the garbage collection spares the copy");
 
     upload(&mut partition, 10);
     let remote = commit(&mut partition);

@@ -16,7 +16,7 @@ mod describe_queues;
 mod describe_quota_usage;
 mod describe_segments;
 mod describe_store;
-mod describe_tails;
+mod describe_unread_records;
 mod describe_uploads;
 mod free_space;
 mod hint_backlogs;

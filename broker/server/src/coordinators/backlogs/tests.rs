@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use engine::group::GroupId;
-use protocol::extension::{FirstUnread, Tail};
+use protocol::extension::{FirstUnread, UnreadRecords};
 
 use super::*;
 
@@ -59,7 +59,10 @@ fn measure(backlogs: &mut Backlogs, second: i64, group: Group, log: Log) -> Opti
         };
         at.start = Some(Offset(log.start));
         at.lag = Some(log.end - at.committed.get().max(log.start));
-        at.tail = Some(Tail { first: (offset < log.end).then_some(first), ..Tail::default() });
+        at.unread_range = Some(UnreadRecords {
+            first: (offset < log.end).then_some(first),
+            ..UnreadRecords::default()
+        });
     }
     backlogs.fill(&mut groups, second * 1000, |_, _| {});
     groups[0].backlogs.pop()

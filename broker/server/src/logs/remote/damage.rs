@@ -5,7 +5,9 @@ use std::time::Duration;
 use engine::controller::{ApiError, ReportDamage};
 use engine::metadata::{DamagedItem, Image, RemoteOffsetRange};
 use platform::{Store, StoreError, StoreErrorKind, Workers};
-use storage::remote::{RemoteSegmentError, RemoteSegmentIndex, RemoteSegmentName, TailName};
+use storage::remote::{
+    IncrementalSegmentName, RemoteSegmentError, RemoteSegmentIndex, RemoteSegmentName,
+};
 use tracing::{error, warn};
 
 use crate::logs::Partitions;
@@ -23,7 +25,7 @@ const LOGGED_MAX: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ObjectName {
     Run(RemoteSegmentName),
-    Tail(TailName),
+    IncrementalSegment(IncrementalSegmentName),
 }
 
 /// The result of reading an object.
@@ -38,13 +40,13 @@ impl ObjectName {
     pub(crate) fn parse(key: &str) -> Option<Self> {
         RemoteSegmentName::parse(key)
             .map(Self::Run)
-            .or_else(|| TailName::parse(key).map(Self::Tail))
+            .or_else(|| IncrementalSegmentName::parse(key).map(Self::IncrementalSegment))
     }
 
     pub(crate) fn key(&self) -> String {
         match self {
             Self::Run(name) => name.key(),
-            Self::Tail(name) => name.key(),
+            Self::IncrementalSegment(name) => name.key(),
         }
     }
 
@@ -52,7 +54,7 @@ impl ObjectName {
     pub(crate) fn bytes(&self) -> u64 {
         match self {
             Self::Run(name) => name.remote_segment.bytes,
-            Self::Tail(name) => name.bytes,
+            Self::IncrementalSegment(name) => name.bytes,
         }
     }
 
@@ -60,7 +62,7 @@ impl ObjectName {
     pub(crate) fn allows_length(&self, length: u64) -> bool {
         match self {
             Self::Run(name) => RemoteSegmentIndex::allows_length(name, length),
-            Self::Tail(name) => length == name.bytes,
+            Self::IncrementalSegment(name) => length == name.bytes,
         }
     }
 
@@ -72,7 +74,7 @@ impl ObjectName {
     ) -> Result<Integrity, StoreError> {
         let length_max = match &self {
             Self::Run(name) => name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name),
-            Self::Tail(name) => name.bytes,
+            Self::IncrementalSegment(name) => name.bytes,
         };
         let key = self.key();
         // The additional byte shows an object that is too long.
@@ -85,7 +87,7 @@ impl ObjectName {
         };
         let verify = move || match &self {
             Self::Run(name) => RemoteSegmentIndex::verify(name, &object),
-            Self::Tail(name) => name.verify(&object),
+            Self::IncrementalSegment(name) => name.verify(&object),
         };
         let reason = match workers.run(verify).await {
             Ok(Ok(())) => return Ok(Integrity::Intact),
@@ -103,7 +105,7 @@ impl ObjectName {
 }
 
 impl Partitions {
-    /// Commits findings to the metadata, where leaders and the planner act on them. Logs the damage that is new.
+    /// Commits findings to the metadata, where leaders and the backup coordinator act on them. Logs the damage that is new.
     pub(crate) async fn report_damage(&self, report: ReportDamage) -> Result<(), ApiError> {
         let image = self.image();
         let mut found = report.found;

@@ -7,8 +7,8 @@ pub(crate) mod bucket;
 pub(crate) mod cache;
 
 pub(crate) mod damage;
+pub(crate) mod incremental_segments;
 pub(super) mod proposals;
-pub(crate) mod tails;
 mod takeover;
 pub(crate) mod upload;
 

@@ -29,7 +29,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
         partitions.ticks.wait(INTERVAL).await;
         let image = partitions.image();
-        if !is_planner(&partitions, &image) {
+        if !is_lowest_live_broker(&partitions, &image) {
             continue;
         }
         let budgets = partitions.blocking(|partitions| collect_budgets(partitions)).await;
@@ -40,8 +40,8 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 }
 
 /// Returns whether this broker runs the tasks of the whole cluster.
-pub(super) fn is_planner(partitions: &Partitions, image: &Image) -> bool {
-    image.brokers().is_planner(partitions.services.node_id)
+pub(super) fn is_lowest_live_broker(partitions: &Partitions, image: &Image) -> bool {
+    image.brokers().is_lowest_live_broker(partitions.services.node_id)
 }
 
 /// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach its own advertised address.

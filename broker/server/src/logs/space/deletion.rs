@@ -20,7 +20,7 @@ use crate::logs::Partitions;
 use crate::logs::agenda::Chore;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::proposals::current_epoch;
-use crate::logs::topic::tail;
+use crate::logs::topic::local_retention;
 
 /// The replica in a [`FreeSpace`] request that asks only for offloads.
 pub(super) const ONLY_OFFLOADS: NodeId = NodeId(-1);
@@ -43,7 +43,7 @@ impl Partitions {
             retention_bytes: set(config.retention_bytes),
             budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_own()),
             min_ms: set(config.retention_min_ms).filter(|_| !is_own()),
-            tail: tail(config).filter(|_| !self.image().is_own_topic(name)),
+            local_retention: local_retention(config).filter(|_| !self.image().is_own_topic(name)),
         }
     }
 
@@ -100,7 +100,7 @@ impl Partitions {
         circumstances: &Circumstances,
     ) {
         // Without the feature, the controller would refuse each new log start of a partition that waits for uploads.
-        if circumstances.policy.tail.is_none() || !self.has_remote_logs() {
+        if circumstances.policy.local_retention.is_none() || !self.has_remote_logs() {
             return;
         }
         // The settings may be newer than this leader epoch, which ends when the remote log is removed. Its remote segments are garbage then.

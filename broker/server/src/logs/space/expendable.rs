@@ -10,7 +10,7 @@ use engine::partition::Policy;
 use protocol::ids::TopicName;
 
 use crate::logs::Partitions;
-use crate::logs::topic::tail;
+use crate::logs::topic::local_retention;
 
 /// The expendable topics among those with overrides.
 #[derive(Debug, Default)]
@@ -25,8 +25,9 @@ impl Expendable {
     fn follow(&mut self, configs: &Configs, resolve: impl Fn(&ConfigValues) -> TopicConfig) {
         for name in configs.topics_changed_since(&self.configs) {
             let limits = configs.of_topic(&name).map(|values| early_limits(&resolve(values)));
-            let is_limited =
-                |it: &Policy| it.budget_bytes.or(it.min_ms).is_some() || it.tail.is_some();
+            let is_limited = |it: &Policy| {
+                it.budget_bytes.or(it.min_ms).is_some() || it.local_retention.is_some()
+            };
             match limits.filter(is_limited) {
                 Some(limits) => self.topics.insert(name, limits),
                 None => self.topics.remove(&name),
@@ -63,7 +64,7 @@ fn early_limits(config: &TopicConfig) -> Policy {
         retention_bytes: None,
         budget_bytes: set(config.retention_topic_bytes),
         min_ms: set(config.retention_min_ms),
-        tail: tail(config),
+        local_retention: local_retention(config),
     }
 }
 

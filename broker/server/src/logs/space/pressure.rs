@@ -127,7 +127,9 @@ async fn offload(
     if !partitions.has_remote_logs() {
         return (bytes, Offloaded::new());
     }
-    let tiered = partitions.blocking(move |it| it.opted_in(log_dir, |it| it.tail.is_some())).await;
+    let tiered = partitions
+        .blocking(move |it| it.opted_in(log_dir, |it| it.local_retention.is_some()))
+        .await;
     let limits = ask_leaders(partitions, ONLY_OFFLOADS, tiered.unwrap_or_default()).await;
     let uploaded =
         partitions.blocking(|it| it.expendable_segments(limits, &Offloaded::new())).await;

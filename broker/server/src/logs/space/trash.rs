@@ -14,7 +14,7 @@ use protocol::ids::{TimestampMs, TopicId};
 use tracing::{info, warn};
 
 use super::StoredBytes;
-use super::budgets::is_planner;
+use super::budgets::is_lowest_live_broker;
 use super::deleted_topics::TrashRevision;
 use super::quotas::trashed_bytes;
 use crate::logs::dirs::LogDirId;
@@ -184,7 +184,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         let expired = expiry.expired(now, peers.trusted_date(), delay);
         let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
         let settled = undeleted.older_than(now, unsettled(&image), settling);
-        if is_planner(partitions, &image) {
+        if is_lowest_live_broker(partitions, &image) {
             for DeletedTopic { name, id } in purge(partitions, expired).await {
                 info!(topic = %name, %id, "purged a deleted topic, because topic.delete.delay.ms has passed");
             }

@@ -1,4 +1,4 @@
-//! The archive: all remote segments and tails that were ever sent to the store. It reads a backup as a restore would, but with its own code.
+//! The archive: all remote segments and incremental segments that were ever sent to the store. It reads a backup as a restore would, but with its own code.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -12,7 +12,8 @@ use protocol::batch::batches;
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{Offset, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition};
 use storage::remote::{
-    RemoteLog, RemoteSegment, RemoteSegmentName, TailDirectory, TailName, TailSlice,
+    IncrementalSegmentDirectory, IncrementalSegmentName, IncrementalSlice, RemoteLog,
+    RemoteSegment, RemoteSegmentName,
 };
 
 use super::ledger::{Contents, Entry, Log};
@@ -34,11 +35,11 @@ enum Item {
 pub(super) struct Archive {
     /// The remote segments of each partition by their keys, which ascend with their first offsets.
     remote_segments: BTreeMap<Key, BTreeMap<String, (RemoteSegment, Items)>>,
-    tails: BTreeMap<TailName, Vec<(TailSlice, Items)>>,
+    incremental_segments: BTreeMap<IncrementalSegmentName, Vec<(IncrementalSlice, Items)>>,
 }
 
 impl Archive {
-    /// Adds an object, if it is a remote segment or a tail.
+    /// Adds an object, if it is a remote segment or an incremental segment.
     pub(super) fn add(&mut self, key: &str, content: &Bytes) -> Result<()> {
         if let Some(RemoteSegmentName { partition, remote_segment }) = RemoteSegmentName::parse(key)
         {
@@ -47,13 +48,13 @@ impl Archive {
                 .entry(partition)
                 .or_default()
                 .insert(key.to_owned(), (remote_segment, items));
-        } else if let Some(name) = TailName::parse(key) {
+        } else if let Some(name) = IncrementalSegmentName::parse(key) {
             let (skipped, mut slices) = (u64::from(name.directory_bytes), Vec::new());
-            for slice in TailDirectory::decode(&part(content, 0, skipped)?)?.0 {
+            for slice in IncrementalSegmentDirectory::decode(&part(content, 0, skipped)?)?.0 {
                 let items = read_items(part(content, skipped + slice.position, slice.bytes)?)?;
                 slices.push((slice, items));
             }
-            self.tails.insert(name, slices);
+            self.incremental_segments.insert(name, slices);
         }
         Ok(())
     }
@@ -78,7 +79,8 @@ impl Archive {
 
     /// Returns the keys of all objects that a backup names.
     pub(super) fn needs_of(&self, backup: &Backup) -> Result<Vec<String>> {
-        let mut keys = Vec::from_iter(backup.tails.iter().map(TailName::key));
+        let mut keys =
+            Vec::from_iter(backup.incremental_segments.iter().map(IncrementalSegmentName::key));
         for log in &backup.logs {
             keys.extend(self.remote_segment_keys(log.partition, &log.remote)?);
         }
@@ -123,18 +125,26 @@ impl Archive {
             items.extend(within(all, remote_segment.first.max(start)..remote_segment.end));
         }
         let mut ranges = Vec::new();
-        if let Some(series) = log.series {
-            let is_own = |it: &&TailName| (it.chain, it.node) == (series.chain, series.node);
-            for name in backup.tails.iter().filter(is_own) {
-                for (slice, all) in self.tails.get(name).context("a tail was never sent")? {
-                    if (slice.partition, slice.series) == (log.partition, series.number) {
+        if let Some(slice_sequence) = log.slice_sequence {
+            let is_own = |it: &&IncrementalSegmentName| {
+                (it.series, it.node) == (slice_sequence.series, slice_sequence.node)
+            };
+            for name in backup.incremental_segments.iter().filter(is_own) {
+                for (slice, all) in self
+                    .incremental_segments
+                    .get(name)
+                    .context("an incremental segment was never sent")?
+                {
+                    if (slice.partition, slice.slice_sequence)
+                        == (log.partition, slice_sequence.number)
+                    {
                         ranges.push(slice.first..slice.end);
-                        items.extend(within(all, log.tail_start..log.end));
+                        items.extend(within(all, log.incremental_start..log.end));
                     }
                 }
             }
         }
-        check_cover(log.tail_start..log.end, ranges).context("the tails")?;
+        check_cover(log.incremental_start..log.end, ranges).context("the incremental segments")?;
         Ok(Log { start, end: log.end, records: committed_among(items) })
     }
 }

@@ -31,7 +31,7 @@ struct Kept {
     name: BackupName,
     began: Instant,
     needs: Vec<String>,
-    /// True if it has arrived before the next round. A later backup, such as a deposed planner's, may miss a sweep.
+    /// True if it has arrived before the next round. A later backup, such as a deposed backup coordinator's, may miss a garbage collection.
     is_protected: bool,
 }
 
@@ -51,13 +51,17 @@ impl Audit {
             };
             read.with_context(|| upload.key.clone())?;
         }
-        let last_round = world.metadata.image().remote().last_number();
+        let last_generation = world.metadata.image().remote().last_number();
         self.kept.retain_mut(|it| {
             let is_there = world.bucket.has(&it.name.key());
             if is_there {
                 self.newest = self.newest.max(Some(it.began));
             }
-            let is_kept = if it.is_protected { is_there } else { it.name.round == last_round };
+            let is_kept = if it.is_protected {
+                is_there
+            } else {
+                it.name.backup_generation == last_generation
+            };
             it.is_protected = is_there;
             is_kept
         });
@@ -89,10 +93,10 @@ impl Audit {
         let (needs, contents) =
             (self.archive.needs_of(&backup)?, self.archive.contents_of(&backup)?);
         if name.kind == BackupKind::Consistent {
-            // A planner lists the backups just before its first attempt, and may do so again once the round has begun.
+            // A backup coordinator lists the backups just before its first attempt, and may do so again once the round has begun.
             let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));
             let began = upload.listed_at.into_iter().flatten().find(|at| at.elapsed() > age);
-            let began = began.context("its planner has not listed the backups")?;
+            let began = began.context("its backup coordinator has not listed the backups")?;
             ledger.check(&contents, began)?;
             self.kept.push(Kept { name, began, needs, is_protected: false });
         }

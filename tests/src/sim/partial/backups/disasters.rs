@@ -26,8 +26,8 @@ pub(super) async fn strike(scene: &mut Scene<'_>, second: &mut Stage, case: Case
     match case {
         Case::Loss | Case::CalmLoss => Box::pin(lose(scene, second, case == Case::CalmLoss)).await,
         Case::Return => Box::pin(come_back(scene, second)).await,
-        Case::SlowSweep => Box::pin(restore_during_sweep(scene, second)).await,
-        Case::SlowRestore => Box::pin(sweep_during_restore(scene, second)).await,
+        Case::SlowGc => Box::pin(restore_during_gc(scene, second)).await,
+        Case::SlowRestore => Box::pin(gc_during_restore(scene, second)).await,
         Case::Rehearsal => Box::pin(rehearse(scene, second)).await,
         Case::CopiedDisks => Box::pin(copy_disks(scene, second)).await,
     }?;
@@ -78,12 +78,12 @@ async fn come_back(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up a sweep of the original, until a restored cluster has remote segments of its own.
-async fn restore_during_sweep(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
+/// Holds up a garbage collection of the original, until a restored cluster has remote segments of its own.
+async fn restore_during_gc(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.heal();
     bucket.close(Gate::ListingOfRemoteSegments, scene.stage.rng.random_range(0..2));
-    scene.until("a sweep begins", |_| bucket.holds_a_request()).await?;
+    scene.until("a garbage collection begins", |_| bucket.holds_a_request()).await?;
     let (_, site) = Box::pin(restore(scene, second, ATTEMPTS)).await?;
     scene.add(site);
     let has_remote_segments = |_: &Scene<'_>| {
@@ -96,8 +96,8 @@ async fn restore_during_sweep(scene: &mut Scene<'_>, second: &mut Stage) -> Resu
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up the announcement of a restore, while the original expires the chosen backup and sweeps.
-async fn sweep_during_restore(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
+/// Holds up the announcement of a restore, while the original expires the chosen backup and garbage collections.
+async fn gc_during_restore(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let bucket = second.world.bucket.clone();
     bucket.heal();
     Box::pin(scene.await_backups()).await?;
@@ -133,7 +133,7 @@ async fn rehearse(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     Ok(())
 }
 
-/// Starts a copy of the disks after the original has written another backup. The original has swept meanwhile, so only it is audited.
+/// Starts a copy of the disks after the original has written another backup. The original has collected garbage meanwhile, so only it is audited.
 async fn copy_disks(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.crash_all(Crash::Killed)?;
     let world = scene.stage.world.clone();

@@ -18,8 +18,8 @@ use crate::sim::store::STORE_FAULTS;
 use crate::sim::topics::COORDINATORS;
 use crate::sim::world::{CONTROLLER_PORT, PORT};
 
-/// The planner while all nodes run.
-pub(super) const PLANNER: NodeId = NodeId(1);
+/// The backup coordinator while all nodes run.
+pub(super) const BACKUP_COORDINATOR: NodeId = NodeId(1);
 
 /// Carries out one fault of the nodes or the network, and heals it.
 pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
@@ -85,7 +85,7 @@ async fn delay_steps(scene: &mut Scene<'_>) -> Result<()> {
     let delay = Duration::from_millis(scene.stage.rng.random_range(50..600));
     // A commit would make most of these backups inconsistent.
     scene.rest_commits(rests);
-    disturb(scene, (PLANNER, late), Trouble::Delay(delay));
+    disturb(scene, (BACKUP_COORDINATOR, late), Trouble::Delay(delay));
     scene.watch(PROMPTLY + 4 * delay, |_| false).await.map(drop)
 }
 
@@ -98,7 +98,7 @@ async fn delay_markers(scene: &mut Scene<'_>) -> Result<()> {
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Replaces a leader or a coordinator that has lost the controllers. It still answers the planner.
+/// Replaces a leader or a coordinator that has lost the controllers. It still answers the backup coordinator.
 async fn depose(scene: &mut Scene<'_>) -> Result<()> {
     scene.count("deposed leader");
     let rng = &mut scene.stage.rng;
@@ -113,12 +113,13 @@ async fn depose(scene: &mut Scene<'_>) -> Result<()> {
     // Transactions would wait for the deposed leader, and make the backup inconsistent.
     scene.rest_commits(of.topic.as_str() == EVENTS);
     // A broker that has missed a round takes part in no backup.
-    let round = |scene: &Scene<'_>| scene.stage.world.metadata.image().remote().last_number();
-    let last = round(scene);
-    scene.watch(PROMPTLY, |scene| round(scene) > last).await?;
+    let backup_generation =
+        |scene: &Scene<'_>| scene.stage.world.metadata.image().remote().last_number();
+    let last = backup_generation(scene);
+    scene.watch(PROMPTLY, |scene| backup_generation(scene) > last).await?;
     cut_off_controllers(scene, deposed);
     // The successor can acknowledge records only after the deposed leader has left the ISR.
-    let others = vec![PLANNER, other_follower(deposed)];
+    let others = vec![BACKUP_COORDINATOR, other_follower(deposed)];
     let replicas = scene.stage.partition(&of).replicas.to_vec();
     scene.stage.avoided = Some(deposed);
     reassign(scene, &of, others).await;
@@ -135,7 +136,7 @@ async fn depose(scene: &mut Scene<'_>) -> Result<()> {
 /// Keeps all news of the other controllers from a follower.
 pub(super) fn cut_off_controllers(scene: &Scene<'_>, node: NodeId) {
     let world = &scene.stage.world;
-    for other in [PLANNER, other_follower(node)] {
+    for other in [BACKUP_COORDINATOR, other_follower(node)] {
         let way = Way::to_port(&world.host(other), &world.host(node), CONTROLLER_PORT);
         world.network.trouble(&[way], Trouble::Silence);
     }
@@ -167,12 +168,12 @@ pub(super) fn disturb(
     ways
 }
 
-/// Draws a node, more often the planner.
+/// Draws a node, more often the backup coordinator.
 fn victim(scene: &mut Scene<'_>) -> NodeId {
-    if scene.stage.rng.random_ratio(1, 3) { PLANNER } else { any_node(scene.stage) }
+    if scene.stage.rng.random_ratio(1, 3) { BACKUP_COORDINATOR } else { any_node(scene.stage) }
 }
 
-/// Draws a node that is not the planner.
+/// Draws a node that is not the backup coordinator.
 fn follower(scene: &mut Scene<'_>) -> NodeId {
     NodeId(scene.stage.rng.random_range(2..=3))
 }

@@ -42,9 +42,9 @@ pub(super) enum Case {
     CalmLoss,
     /// The original returns after the restore.
     Return,
-    /// The original stays alive, and one of its sweeps spans the restore.
-    SlowSweep,
-    /// The original stays alive, and the restore spans some of its sweeps.
+    /// The original stays alive, and one of its garbage collections spans the restore.
+    SlowGc,
+    /// The original stays alive, and the restore spans some of its garbage collections.
     SlowRestore,
     /// A restored cluster with a read-only store runs beside the original.
     Rehearsal,
@@ -54,7 +54,7 @@ pub(super) enum Case {
 
 pub(super) const CASES: [Case; 8] = {
     use Case::*;
-    [Loss, SlowSweep, SlowRestore, Return, CopiedDisks, Loss, Rehearsal, CalmLoss]
+    [Loss, SlowGc, SlowRestore, Return, CopiedDisks, Loss, Rehearsal, CalmLoss]
 };
 
 /// The time between two audits.
@@ -71,7 +71,7 @@ const SETTINGS: &[&str] = &[
     "remote.store.url=file:///bucket",
     "remote.object.bytes=65536",
     "remote.backup.keep.ms=3000",
-    "remote.sweep.interval.ms=2000",
+    "remote.gc.interval.ms=2000",
     "log.retention.check.interval.ms=700",
     "log.segment.delete.delay.ms=1000",
     "log.cleaner.backoff.ms=500",
@@ -103,7 +103,7 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
     settings.push(format!("remote.backup.interval.ms={}", interval.as_millis()));
     let mut own = Vec::from_iter(settings.iter().map(String::as_str));
     if stage.rng.random() {
-        // One coordinator then commits without the planner, even while that is slow.
+        // One coordinator then commits without the backup coordinator, even while that is slow.
         own.push("offsets.topic.replication.factor=2");
     }
     stage.start(case, (&[Both; 3], 1), &own).await?;

@@ -139,7 +139,7 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
     Ok(())
 }
 
-/// Claims the backups of a cluster that is gone, so that the sweeps begin again.
+/// Claims the backups of a cluster that is gone, so that the garbage collections begin again.
 pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
     let (admin, limit) = (stage.admin(), Instant::now() + PATIENCE);
     loop {

@@ -1,6 +1,6 @@
 //! Scripted changes of a leader. The next backup must have a record that only the end of the successor's log shows.
 //!
-//! The record is the first of its partition. A wrong cut is then empty and needs no tail. With a tail, the checks of the reads would
+//! The record is the first of its partition. A wrong cut is then empty and needs no incremental segment. With an incremental segment, the checks of the reads would
 //! drop that cut, and the backup would merely be inconsistent.
 
 use std::time::Duration;
@@ -14,7 +14,9 @@ use tokio::time::Instant;
 
 use super::Scene;
 use super::clients::{attempt, send};
-use super::faults::{PLANNER, cut_off_controllers, disturb, elect, other_follower, reassign};
+use super::faults::{
+    BACKUP_COORDINATOR, cut_off_controllers, disturb, elect, other_follower, reassign,
+};
 use crate::sim::network::Trouble;
 use crate::sim::partial::stage::{PATIENCE, PROMPTLY};
 use crate::sim::store::{Gate, StoreFault};
@@ -27,12 +29,12 @@ pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
     // An election of a controller would outlast the leader's session.
     let active = attempt(scene.stage.admin().active_controller()).await.flatten();
     let leader = if active == Some(NodeId(2)) { NodeId(3) } else { NodeId(2) };
-    let replicas = [leader, PLANNER, other_follower(leader)];
+    let replicas = [leader, BACKUP_COORDINATOR, other_follower(leader)];
     let of = scene.stage.create(NewTopic::new(HEIRLOOM), &replicas).await?;
     // A commit that waits for a disturbed broker would make the backup inconsistent.
     scene.rest_commits(true);
     scene.watch(Duration::from_secs(1), |_| false).await?;
-    Box::pin(stop_planner(scene)).await?;
+    Box::pin(stop_backup_coordinator(scene)).await?;
     if scene.stage.rng.random() {
         Box::pin(elect_laggard(scene, &of, leader)).await?;
     } else {
@@ -43,35 +45,35 @@ pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
     Box::pin(scene.await_backups()).await
 }
 
-/// Lets the store refuse a backup and all later requests. Once it heals, the planner lists the backups and takes one before any other
+/// Lets the store refuse a backup and all later requests. Once it heals, the backup coordinator lists the backups and takes one before any other
 /// round.
-async fn stop_planner(scene: &mut Scene<'_>) -> Result<()> {
+async fn stop_backup_coordinator(scene: &mut Scene<'_>) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.close(Gate::Backup, 0);
-    scene.until("the planner sends a backup", |_| bucket.holds_a_request()).await?;
+    scene.until("the backup coordinator sends a backup", |_| bucket.holds_a_request()).await?;
     bucket.fail(StoreFault::Refuses, PATIENCE);
     bucket.open();
     Ok(())
 }
 
-/// Elects the planner before it learns that the record is committed, and keeps its high watermark from advancing.
+/// Elects the backup coordinator before it learns that the record is committed, and keeps its high watermark from advancing.
 async fn elect_laggard(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeId) -> Result<()> {
     let world = scene.stage.world.clone();
     let delay = Trouble::Delay(Duration::from_millis(100));
-    let ways = disturb(scene, (leader, PLANNER), delay);
+    let ways = disturb(scene, (leader, BACKUP_COORDINATOR), delay);
     let is_written = write(scene, of).await?;
     // The response with the new high watermark is still under way.
     world.network.trouble(&ways, Trouble::Silence);
-    disturb(scene, (other_follower(leader), PLANNER), Trouble::Firewall);
-    elect(scene, of, PLANNER).await;
-    // The planner needs a moment to take the lead.
+    disturb(scene, (other_follower(leader), BACKUP_COORDINATOR), Trouble::Firewall);
+    elect(scene, of, BACKUP_COORDINATOR).await;
+    // The backup coordinator needs a moment to take the lead.
     scene.watch(Duration::from_millis(200), |_| false).await?;
     world.network.heal(&ways, Trouble::Silence);
     world.network.heal(&ways, delay);
     world.bucket.heal();
     let now = Some(Instant::now());
     let has_backup = scene.watch(PROMPTLY, |scene| scene.sites[0].audit.newest > now).await?;
-    if is_written && has_backup && scene.stage.partition(of).leader == Some(PLANNER) {
+    if is_written && has_backup && scene.stage.partition(of).leader == Some(BACKUP_COORDINATOR) {
         scene.count("lagging high watermark");
     }
     Ok(())
@@ -81,14 +83,15 @@ async fn elect_laggard(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeI
 async fn depose_unawares(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeId) -> Result<()> {
     cut_off_controllers(scene, leader);
     scene.stage.avoided = Some(leader);
-    reassign(scene, of, vec![PLANNER, other_follower(leader)]).await;
+    reassign(scene, of, vec![BACKUP_COORDINATOR, other_follower(leader)]).await;
     let is_written = write(scene, of).await?;
     scene.stage.avoided = None;
-    let round = |scene: &Scene<'_>| scene.stage.world.metadata.image().remote().last_number();
-    let last = round(scene);
+    let backup_generation =
+        |scene: &Scene<'_>| scene.stage.world.metadata.image().remote().last_number();
+    let last = backup_generation(scene);
     scene.stage.world.bucket.heal();
     // A round follows its cut. The report waits for that round, so the network must heal then.
-    let has_cut = scene.watch(PROMPTLY, |scene| round(scene) > last).await?;
+    let has_cut = scene.watch(PROMPTLY, |scene| backup_generation(scene) > last).await?;
     if is_written && has_cut {
         scene.count("cut of a deposed leader");
     }

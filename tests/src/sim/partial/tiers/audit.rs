@@ -8,7 +8,8 @@ use engine::partition::Offsets;
 use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
 use storage::remote::{
-    RemoteLog, RemoteSegment, RemoteSegmentName, TAILS_PREFIX, TailDirectory, TailName,
+    INCREMENTAL_SEGMENTS_PREFIX, IncrementalSegmentDirectory, IncrementalSegmentName, RemoteLog,
+    RemoteSegment, RemoteSegmentName,
 };
 
 use super::ledger::Ledger;
@@ -71,7 +72,7 @@ impl Audit {
                 self.compare_log(stage, leader).context("the log of a new leader differs")?;
             }
         }
-        // The log start of a follower is only the start of its tail.
+        // The log start of a follower is only the start of its incremental segment.
         let starts = running.iter().filter(|it| it.leads.is_some()).map(|it| it.offsets.start);
         let mut book = self.ledger.book();
         book.start = starts.fold(book.start.max(remote.start), Offset::max);
@@ -162,11 +163,12 @@ pub(super) fn running_replicas(stage: &Stage, ledger: &Ledger) -> Vec<Replica> {
     found.collect()
 }
 
-/// Returns whether a tail in the bucket has batches of a topic. One that cannot be read may have some.
-pub(super) fn is_in_a_tail(world: &World, topic: TopicId) -> bool {
-    world.bucket.objects(TAILS_PREFIX).iter().any(|(key, content)| {
-        let bytes = TailName::parse(key).and_then(|it| content.get(..it.directory_bytes as usize));
-        let directory = bytes.and_then(|bytes| TailDirectory::decode(bytes).ok());
+/// Returns whether an incremental segment in the bucket has batches of a topic. One that cannot be read may have some.
+pub(super) fn is_in_an_incremental_segment(world: &World, topic: TopicId) -> bool {
+    world.bucket.objects(INCREMENTAL_SEGMENTS_PREFIX).iter().any(|(key, content)| {
+        let bytes = IncrementalSegmentName::parse(key)
+            .and_then(|it| content.get(..it.directory_bytes as usize));
+        let directory = bytes.and_then(|bytes| IncrementalSegmentDirectory::decode(bytes).ok());
         directory.is_none_or(|it| it.0.iter().any(|slice| slice.partition.0 == topic))
     })
 }

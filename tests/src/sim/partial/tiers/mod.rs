@@ -22,7 +22,7 @@ use storage::remote::RemoteSegmentName;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use self::audit::{Audit, is_in_a_tail, running_replicas};
+use self::audit::{Audit, is_in_an_incremental_segment, running_replicas};
 use self::clients::{Client, SHARERS};
 use self::ledger::{Kind, Ledger};
 use super::stage::Stage;
@@ -41,7 +41,7 @@ const SETTINGS: &[&str] = &[
     "remote.object.bytes=65536",
     "remote.backup.interval.ms=1000",
     "remote.backup.keep.ms=3000",
-    "remote.sweep.interval.ms=2000",
+    "remote.gc.interval.ms=2000",
     "log.retention.check.interval.ms=700",
     "log.segment.delete.delay.ms=1000",
     "broker.session.timeout.ms=4000",
@@ -207,7 +207,7 @@ impl<'a> Scene<'a> {
         Box::pin(owner::conclude(&mut self)).await?;
         self.await_writes("all topics take records").await?;
         self.dismiss().await?;
-        self.until("the local tails are gone", |scene| !scene.has_tails()).await?;
+        self.until("the local tails are gone", |scene| !scene.has_incremental_segments()).await?;
         for ledger in self.ledgers() {
             self.hire(&ledger, |client| client.read_all(false));
             if ledger.has_transactions {
@@ -228,7 +228,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns whether a replica of a tiered topic has records on its disk.
-    fn has_tails(&self) -> bool {
+    fn has_incremental_segments(&self) -> bool {
         let tiered = self.ledgers().into_iter().filter(|it| it.kind != Kind::BackedUp);
         let mut replicas = tiered.flat_map(|ledger| running_replicas(self.stage, &ledger));
         replicas.any(|replica| replica.offsets.local_start < replica.offsets.end)
@@ -241,7 +241,7 @@ impl<'a> Scene<'a> {
         keys.filter(|(id, _)| image.topics().by_id(*id).is_none()).any(|key| {
             image.remote().log(key).is_some()
                 || !world.bucket.objects(&RemoteSegmentName::prefix(key)).is_empty()
-                || is_in_a_tail(world, key.0)
+                || is_in_an_incremental_segment(world, key.0)
         })
     }
 }

@@ -18,7 +18,7 @@ fn start_cluster(folder: &Folder) -> Cluster {
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         folder.configure(properties);
-        properties.set("remote.sweep.interval.ms", "3153600000000");
+        properties.set("remote.gc.interval.ms", "3153600000000");
     });
     cluster.expect("three brokers")
 }
@@ -100,7 +100,7 @@ async fn a_broker_without_the_store_of_the_others_serves_the_history_once_it_has
 #[tokio::test]
 async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
     });
@@ -120,14 +120,14 @@ async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
     tiered.log.await_offset(LATEST, END);
     tiered.log.write(END..END + 64);
     tiered.await_backup();
-    tiered.await_sweeps();
+    tiered.await_collections();
     tiered.log.assert_has(0..END + 64).await;
 }
 
 #[tokio::test]
 async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
     let shared = Folder::create();
-    let owner = Tiered::with_tail(&shared);
+    let owner = Tiered::with_local_retention(&shared);
     let mut stranger = Tiered::beside(&shared);
     stranger.log.create_with_history("-p 1");
     let advice = stranger.log.await_advice("foreign backups");
@@ -143,7 +143,7 @@ async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
     for key in shared.keys() {
         let copy = own.root().join(&key);
         fs::create_dir_all(copy.parent().expect("a prefix")).expect("its directory");
-        // The other cluster's sweep may have deleted it since.
+        // The other cluster's garbage collection may have deleted it since.
         drop(fs::copy(shared.root().join(&key), copy));
     }
 
@@ -152,7 +152,7 @@ async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
         tiered.log.await_advice("foreign backups");
         tiered.log.run("cluster backups discard -y");
         tiered.log.await_no_advice("foreign backups");
-        tiered.await_sweeps();
+        tiered.await_collections();
     }
     stranger.log.assert_has(0..HISTORY).await;
     owner.log.assert_has(0..END).await;

@@ -108,7 +108,7 @@ async fn three_nodes_are_restored_to_three() {
 #[tokio::test]
 async fn the_history_stays_in_the_store_and_uploads_continue_after_it() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let (new, _) = Tiered::restored(&folder, "");
     let log = &new.log;
     assert_eq!([EARLIEST, EARLIEST_LOCAL, LATEST].map(|it| log.offset(it)), [0, HISTORY, END]);
@@ -138,7 +138,7 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     });
     new.log.run("cluster backups claim -y");
     new.log.await_retention().await;
-    new.await_sweeps();
+    new.await_collections();
     new.crash_and_restart();
     assert!(new.log.offset(EARLIEST_LOCAL) > 0);
     new.log.assert_has(0..END).await;
@@ -149,7 +149,7 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
     };
     wait::until("the warning", LIMIT, || (warnings(&mut new) > 0).then_some(()))
         .expect("it is logged");
-    new.await_sweeps();
+    new.await_collections();
     assert_eq!(warnings(&mut new), 1);
 }
 
@@ -195,7 +195,7 @@ async fn a_compacted_topic_is_restored_to_the_disk_without_its_deleted_keys() {
 #[tokio::test]
 async fn a_topic_in_the_trash_can_be_undeleted_after_a_restore() {
     let folder = Folder::create();
-    let old = Tiered::with_tail(&folder);
+    let old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.log.run("topic delete logs -y");
     old.lose();

@@ -12,7 +12,7 @@ use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 #[tokio::test]
 async fn a_rehearsal_changes_no_byte_of_the_store() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let before = files(&folder.root());
     let mut rehearsal = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
@@ -42,7 +42,7 @@ async fn a_rehearsal_changes_no_byte_of_the_store() {
 #[test]
 fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let mut rehearsal = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
         properties.set("remote.store.read.only", "false");
@@ -56,9 +56,10 @@ fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
 }
 
 #[tokio::test]
-async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_discard() {
+async fn an_old_cluster_that_returns_and_the_restored_one_garbage_collection_nothing_until_a_discard()
+ {
     let folder = Folder::create();
-    let mut old = Tiered::with_tail(&folder);
+    let mut old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.broker.kill();
     let remote_segments = folder.remote_segments();
@@ -71,7 +72,7 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
         trimming.log.await_offset(LATEST, END);
         trimming.log.run(&format!("topic trim logs -o {start} -y"));
         trimming.await_backup();
-        trimming.await_sweeps();
+        trimming.await_collections();
         assert!(trimming.metric("foreign_backups") > 0);
         assert_eq!(folder.remote_segments(), remote_segments);
         other.log.assert_has(others_start..END).await;
@@ -91,7 +92,7 @@ async fn an_old_cluster_that_returns_and_the_restored_one_sweep_nothing_until_a_
 #[tokio::test]
 async fn a_restored_cluster_is_restored_again_with_the_records_of_both() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let (second, report) = Tiered::restored(&folder, "");
     second.log.await_offset(LATEST, END);
     second.log.write(END..2 * HISTORY);

@@ -28,7 +28,7 @@ fn start_in_vain(node: &Properties) -> CmdOutput {
 #[tokio::test]
 async fn a_broker_that_has_lost_its_volume_exits_and_names_the_restore() {
     let folder = Folder::create();
-    let mut tiered = Tiered::with_tail(&folder);
+    let mut tiered = Tiered::with_local_retention(&folder);
     tiered.await_backup();
     tiered.broker.kill();
     let node = tiered.broker.properties().clone();
@@ -50,9 +50,9 @@ async fn a_broker_that_has_lost_its_volume_exits_and_names_the_restore() {
 }
 
 #[test]
-fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_runs() {
+fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_remote_segments() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     fs::remove_dir_all(folder.root().join("backups")).expect("the backups are not copied yet");
     let dir = TempDir::new().expect("a directory");
     let mut node = Properties::alone(dir.path());
@@ -67,7 +67,7 @@ fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_runs() {
 #[test]
 fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let new =
         NewCluster::of(1, |_, properties| folder.configure(properties)).expect("the settings");
     for _ in 0..2 {
@@ -82,7 +82,7 @@ fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
 #[tokio::test]
 async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_their_records() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let remote_segments = folder.remote_segments();
     let stranger = Tiered::beside(&folder);
     let advice = stranger.log.await_advice("foreign backups");
@@ -92,20 +92,21 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
         .expect_err("it was not restored");
     assert!(format!("{refusal:?}").contains("was not restored from"), "{refusal:?}");
     let loss = stranger.log.run("cluster backups discard --dry-run");
-    // The tails of the kept backups count too. Their size depends on how far the uploads were behind.
-    let mut tails = BTreeSet::new();
+    // The incremental segments of the kept backups count too. Their size depends on how far the uploads were behind.
+    let mut incremental_segments = BTreeSet::new();
     for name in folder.backups().iter().filter(|name| name.kind != BackupKind::Empty) {
-        // The stranger's own backups have no tails, and may expire meanwhile.
+        // The stranger's own backups have no incremental segments, and may expire meanwhile.
         let Ok(content) = fs::read(folder.root().join(name.key())) else { continue };
-        tails.extend(Backup::decode(&content).expect("a backup").tails);
+        incremental_segments
+            .extend(Backup::decode(&content).expect("a backup").incremental_segments);
     }
     let bytes = remote_segments
         .iter()
         .map(|remote_segment| remote_segment.bytes)
-        .chain(tails.iter().map(|tail| tail.bytes))
+        .chain(incremental_segments.iter().map(|incremental_segment| incremental_segment.bytes))
         .sum();
     assert!(loss.contains(&format!("\n{} of \"logs\"", size(bytes))), "{loss}");
-    stranger.await_sweeps();
+    stranger.await_collections();
     assert_eq!(folder.remote_segments(), remote_segments);
 }
 
@@ -130,7 +131,7 @@ async fn a_restore_keeps_the_retention_of_a_configuration_that_is_lost() {
 #[tokio::test]
 async fn a_broker_without_its_store_is_unhealthy_and_a_download_needs_none() {
     let folder = Folder::create();
-    let mut old = Tiered::with_tail(&folder);
+    let mut old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.broker
         .restart_with(|properties| _ = properties.remove("remote.store.url"))
@@ -152,7 +153,7 @@ async fn a_broker_without_its_store_is_unhealthy_and_a_download_needs_none() {
 #[test]
 fn the_end_of_the_old_clusters_epoch_is_known_after_its_records_have_left_the_disk() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let (mut new, _) = Tiered::restored(&folder, "");
     new.log.await_offset(LATEST, END);
     new.log.write(END..2 * HISTORY);

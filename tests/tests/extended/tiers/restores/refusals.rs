@@ -37,7 +37,7 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
     let (data, store) = (files(&dir), files(&folder.root()));
     assert_refused();
     assert_unchanged(&dir, &data);
-    // An announcement would stop the sweeps of the old cluster.
+    // An announcement would stop the garbage collections of the old cluster.
     assert_unchanged(&folder.root(), &store);
     old.broker.restart().expect("the broker restarts");
     old.log.assert_has(0..64).await;
@@ -47,7 +47,7 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
 #[tokio::test]
 async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let mut options = String::new();
     let mut new = Tiered::start_with(&folder, |properties| {
         options = shared_options(std::slice::from_ref(&*properties));
@@ -69,17 +69,20 @@ async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
 #[tokio::test]
 async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
     let folder = Folder::create();
-    Tiered::with_tail(&folder).lose();
+    Tiered::with_local_retention(&folder).lose();
     let remote_segment = folder.remote_segment_names()[2];
     fs::remove_file(folder.root().join(remote_segment.key()))
         .expect("the remote segment is removed");
-    fs::remove_dir_all(folder.root().join("tails")).expect("the tails are removed");
+    fs::remove_dir_all(folder.root().join("incremental-segments"))
+        .expect("the incremental segments are removed");
 
     let backup = format!("--backup={}", folder.backups().last().expect("a backup").key());
     let new = Tiered::start_with(&folder, |properties| {
         let refusal = try_restore(properties, &backup);
         assert!(refusal.code == Some(1) && refusal.err.contains("--accept-loss"), "{refusal:?}");
-        for name in ["tails/", "logs-0", &remote_segment.remote_segment.first.to_string()] {
+        for name in
+            ["incremental-segments/", "logs-0", &remote_segment.remote_segment.first.to_string()]
+        {
             assert!(refusal.out.contains(name), "{name}: {refusal:?}");
         }
         assert!(!properties.log_dir().exists());

@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_run_takes_one_request_and_a_read_stops_at_the_local_start() {
+    fn a_small_remote_segment_takes_one_request_and_a_read_stops_at_the_local_start() {
         let mut reader = Reader::new(&[0, 1, 2, 3, 4, 5, 9]);
         assert_eq!(reader.read(1, 10, LARGE), Ok(vec![1, 2, 3]));
         assert_eq!(reader.read(1, 3, LARGE), Ok(vec![1, 2]));

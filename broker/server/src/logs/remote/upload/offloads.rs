@@ -53,7 +53,7 @@ impl Partitions {
         let expects_uploads = remote.bucket.takes_uploads()
             && !remote.uploads.backoff.is_failing()
             && is_uploaded(&hosted.id.topic, config)
-            && circumstances.policy.tail.is_some()
+            && circumstances.policy.local_retention.is_some()
             && partition.log().suspect_from().is_none()
             && partition.tier().is_none_or(|tier| covered >= tier.log().end());
         if expects_uploads && !circumstances.is_space_short { Offset(i64::MAX) } else { covered }

@@ -72,7 +72,7 @@ async fn schedule(uploader: &Uploader) {
         partitions.ticks.wait(TICK).await;
         let found = std::mem::take(&mut *repairs.found.lock());
         if !found.is_empty() {
-            // A slow reader may have asked for a remote segment that was deleted and swept meanwhile.
+            // A slow reader may have asked for a remote segment that was deleted and collected garbage meanwhile.
             let image = partitions.image();
             let needed = image.remote().offset_ranges().flat_map(|needed| found.within(needed));
             let report = ReportDamage {
@@ -101,7 +101,7 @@ async fn schedule(uploader: &Uploader) {
 fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOffsetRanges) {
     for range in repaired.iter() {
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
-        // Without the lock, a reader of the old name reports the damage again, and a sweep ends it.
+        // Without the lock, a reader of the old name reports the damage again, and a garbage collection ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
         if partition.note_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
             hosted.review_for(Chore::Upload);

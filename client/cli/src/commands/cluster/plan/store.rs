@@ -88,7 +88,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly sweep lists all remote segments.
+    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly garbage collection lists all remote segments.
     /// The scrub reads each of them once a month, and a leader reads it before its records leave the disks.
     fn checks(&self, sheet: &mut Sheet, totals: &Totals, tail: Option<Duration>) -> Amount {
         let new_remote_segments = remote_segments_per_month(totals, tail);

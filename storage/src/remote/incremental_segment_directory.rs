@@ -1,4 +1,4 @@
-//! The directory of a tail, which precedes its batches in the same object. `FORMAT.md` has the layout.
+//! The directory of an incremental segment, which precedes its batches in the same object. `FORMAT.md` has the layout.
 
 use bytes::{Buf, BufMut, Bytes};
 use protocol::ids::{Offset, PartitionIndex, TopicId};
@@ -12,17 +12,17 @@ const VERSION: u8 = 0;
 const PLAIN: u8 = 0;
 const TRUNCATED: RemoteSegmentError = RemoteSegmentError::Directory("it is truncated");
 
-/// The slices of a tail, in the order of their positions.
+/// The slices of an incremental segment, in the order of their positions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TailDirectory(pub Vec<TailSlice>);
+pub struct IncrementalSegmentDirectory(pub Vec<IncrementalSlice>);
 
 /// All batches of a partition with offsets in `first..end`. A compacted log may have none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TailSlice {
+pub struct IncrementalSlice {
     /// The topic id and the index of the partition.
     pub partition: (TopicId, PartitionIndex),
-    /// The number of its [series](super::Series).
-    pub series: u64,
+    /// The number of its [slice sequence](super::SliceSequence).
+    pub slice_sequence: u64,
     /// The first offset. The first batch may begin before it.
     pub first: Offset,
     /// The offset after the last one.
@@ -33,7 +33,7 @@ pub struct TailSlice {
     pub bytes: u64,
 }
 
-impl TailDirectory {
+impl IncrementalSegmentDirectory {
     /// Returns the bytes that precede the batches.
     pub fn encode(&self) -> Bytes {
         let mut body = vec![VERSION, PLAIN];
@@ -58,22 +58,22 @@ impl TailDirectory {
             &[number, _, ..] => Err(RemoteSegmentError::Unsupported { what: "version", number }),
             _ => Err(TRUNCATED),
         };
-        let (entries, rest) = entries?.as_chunks::<{ TailSlice::LEN }>();
+        let (entries, rest) = entries?.as_chunks::<{ IncrementalSlice::LEN }>();
         if !rest.is_empty() {
             return Err(TRUNCATED);
         }
-        entries.iter().map(TailSlice::parse).collect::<Result<_, _>>().map(Self)
+        entries.iter().map(IncrementalSlice::parse).collect::<Result<_, _>>().map(Self)
     }
 }
 
-impl TailSlice {
+impl IncrementalSlice {
     const LEN: usize = 60;
 
     fn put(&self, out: &mut Vec<u8>) {
         let (topic, index) = self.partition;
         out.put_u128(topic.0.as_u128());
         out.put_i32(index.get());
-        out.put_u64(self.series);
+        out.put_u64(self.slice_sequence);
         out.put_i64(self.first.get());
         out.put_i64(self.end.get());
         out.put_u64(self.position);
@@ -84,7 +84,7 @@ impl TailSlice {
         let mut rest = entry.as_slice();
         let slice = Self {
             partition: (TopicId(Uuid::from_u128(rest.get_u128())), PartitionIndex(rest.get_i32())),
-            series: rest.get_u64(),
+            slice_sequence: rest.get_u64(),
             first: Offset(rest.get_i64()),
             end: Offset(rest.get_i64()),
             position: rest.get_u64(),

@@ -1,4 +1,4 @@
-//! Rounds and chains. Each backup and each sweep commits a round, and thereby gets a fresh image.
+//! Backup generations and incremental series. Each backup and each garbage collection commits a backup generation, and thereby gets a fresh image.
 
 use std::sync::Arc;
 
@@ -18,28 +18,28 @@ use crate::logs::remote::bucket::Bucket;
 /// The change of the wall clock that counts as a jump.
 const CLOCK_JUMP_MS: u64 = 10 * 60_000;
 
-/// A round that the metadata has.
+/// A backup generation that the metadata has.
 #[derive(Debug)]
-pub(super) struct Round {
-    pub(super) chain: Uuid,
+pub(super) struct BackupGeneration {
+    pub(super) series: Uuid,
     number: u64,
     time: TimestampMs,
-    /// It has everything that was committed before the round began.
+    /// It has everything that was committed before the backup generation began.
     pub(super) image: Arc<Image>,
 }
 
-/// Consecutive rounds of one planner. Their backups share tails.
+/// Consecutive backup generations of one backup coordinator. Their backups share incremental segments.
 #[derive(Debug)]
-pub(super) struct Chain {
+pub(super) struct IncrementalSeries {
     pub(super) id: Uuid,
     pub(super) began: Instant,
     /// The date at that moment.
     date: TimestampMs,
-    /// The number of its last round.
+    /// The number of its last backup generation.
     last: Option<u64>,
 }
 
-impl Chain {
+impl IncrementalSeries {
     pub(super) fn new(broker: &Broker) -> Self {
         Self {
             id: broker.platform.random.uuid(),
@@ -55,35 +55,38 @@ impl Chain {
         elapsed_ms.abs_diff(self.began.elapsed().as_millis() as i64) > CLOCK_JUMP_MS
     }
 
-    pub(super) fn has_rounds(&self) -> bool {
+    pub(super) fn has_generations(&self) -> bool {
         self.last.is_some()
     }
 
-    /// Commits the next round. A round of another chain ends this one, because a sweep in it may have deleted this one's tails.
-    pub(super) async fn next_round(&mut self, broker: &Broker) -> Result<Round, ApiError> {
-        let mut round = Round::begin(broker, self.id).await?;
-        if self.last.is_some_and(|last| round.number != last.saturating_add(1)) {
+    /// Commits the next backup generation. A backup generation of another incremental series ends this one, because a garbage collection in it may have deleted this one's incremental segments.
+    pub(super) async fn next_generation(
+        &mut self,
+        broker: &Broker,
+    ) -> Result<BackupGeneration, ApiError> {
+        let mut backup_generation = BackupGeneration::begin(broker, self.id).await?;
+        if self.last.is_some_and(|last| backup_generation.number != last.saturating_add(1)) {
             *self = Self::new(broker);
-            round = Round::begin(broker, self.id).await?;
+            backup_generation = BackupGeneration::begin(broker, self.id).await?;
         }
-        self.last = Some(round.number);
-        Ok(round)
+        self.last = Some(backup_generation.number);
+        Ok(backup_generation)
     }
 }
 
-impl Round {
-    /// Commits the next round of a chain.
-    pub(super) async fn begin(broker: &Broker, chain: Uuid) -> Result<Self, ApiError> {
+impl BackupGeneration {
+    /// Commits the next backup generation of an incremental series.
+    pub(super) async fn begin(broker: &Broker, series: Uuid) -> Result<Self, ApiError> {
         enable_feature(broker).await?;
         let time = broker.date();
-        let number = broker.controller.submit(BeginBackup { chain, time }).await??;
+        let number = broker.controller.submit(BeginBackup { series, time }).await??;
         let image = broker.image();
-        // The sweep would delete remote segments that an older image lacks.
-        if !image.remote().has_begun(chain, number) {
+        // The garbage collection would delete remote segments that an older image lacks.
+        if !image.remote().has_begun(series, number) {
             let message = "the metadata of this broker is outdated; try again";
             return Err(ApiError::new(ErrorCode::RequestTimedOut, message));
         }
-        Ok(Self { chain, number, time, image })
+        Ok(Self { series, number, time, image })
     }
 
     /// Writes an empty backup, which declares the bucket to be this cluster's.
@@ -99,9 +102,14 @@ impl Round {
         kind: BackupKind,
         backup: Backup,
     ) -> Result<BackupName, ApiError> {
-        let Self { chain, number: round, time, .. } = *self;
-        let name =
-            BackupName { round, chain, time, kind, cluster_id: broker.cluster_id.to_string() };
+        let Self { series, number: backup_generation, time, .. } = *self;
+        let name = BackupName {
+            backup_generation,
+            series,
+            time,
+            kind,
+            cluster_id: broker.cluster_id.to_string(),
+        };
         let bytes = compute(broker, move || backup.encode()).await?;
         bucket.put(&name.key(), vec![bytes]).await.map_err(store_failed)?;
         Ok(name)

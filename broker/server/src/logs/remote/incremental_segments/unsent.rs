@@ -1,4 +1,4 @@
-//! The batches that a series lacks, and the rule for when they are too many.
+//! The batches that a slice sequence lacks, and the rule for when they are too many.
 
 use std::io;
 use std::ops::Range;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::ids::Offset;
 use storage::log::Excerpt;
-use storage::remote::TailSlice;
+use storage::remote::IncrementalSlice;
 
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
@@ -20,13 +20,13 @@ const OWN_REMOTE_SEGMENTS: u64 = 2;
 /// The size of the unsent batches beyond those remote segments, for all partitions together.
 const SHARED_BYTES: u64 = 1 << 30;
 
-/// The batches of a cut that are still to be read.
+/// The batches of a snapshot that are still to be read.
 #[derive(Debug)]
 pub(super) struct Unsent {
     hosted: Arc<HostedPartition>,
     pub(super) log_dir: LogDirId,
     excerpt: Excerpt,
-    series: u64,
+    slice_sequence: u64,
     offsets: Range<Offset>,
     last_stable: Offset,
 }
@@ -35,11 +35,11 @@ impl Unsent {
     pub(super) fn new(
         hosted: Arc<HostedPartition>,
         excerpt: Excerpt,
-        series: u64,
+        slice_sequence: u64,
         offsets: Range<Offset>,
         last_stable: Offset,
     ) -> Self {
-        Self { log_dir: hosted.log_dir(), hosted, excerpt, series, offsets, last_stable }
+        Self { log_dir: hosted.log_dir(), hosted, excerpt, slice_sequence, offsets, last_stable }
     }
 
     /// Finds the first batch. Returns `None` if the log cannot be read. Blocks.
@@ -54,7 +54,7 @@ impl Unsent {
         self.excerpt.bytes_left()
     }
 
-    /// Estimates the part of that size which remote segments can take. The rest waits for an open transaction, and only tails can have it.
+    /// Estimates the part of that size which remote segments can take. The rest waits for an open transaction, and only incremental segments can have it.
     pub(super) fn stable_bytes(&self) -> u64 {
         part_before(self.last_stable, &self.offsets, self.bytes())
     }
@@ -69,7 +69,7 @@ impl Unsent {
         &mut self,
         partitions: &Partitions,
         max_bytes: u64,
-    ) -> Option<(TailSlice, Bytes)> {
+    ) -> Option<(IncrementalSlice, Bytes)> {
         let read = self.excerpt.read(max_bytes);
         let (first, chunk) = (self.offsets.start, self.accept(partitions, read)?);
         let batches = check_chunk(partitions, &self.hosted, first, &chunk)?;
@@ -83,8 +83,12 @@ impl Unsent {
             _ => self.offsets.end,
         };
         self.offsets.start = end;
-        let (partition, series, bytes) = (self.hosted.key(), self.series, chunk.len() as u64);
-        Some((TailSlice { partition, series, first, end, position: 0, bytes }, chunk))
+        let (partition, slice_sequence, bytes) =
+            (self.hosted.key(), self.slice_sequence, chunk.len() as u64);
+        Some((
+            IncrementalSlice { partition, slice_sequence, first, end, position: 0, bytes },
+            chunk,
+        ))
     }
 
     /// Returns the result of a read that has ended. A failure alerts the scrubber.
@@ -107,7 +111,7 @@ fn part_before(offset: Offset, all: &Range<Offset>, bytes: u64) -> u64 {
     u64::try_from(part).unwrap_or(bytes)
 }
 
-/// Removes the partitions that are *behind*: their tails would only compete with the remote segments that are about to have the same records.
+/// Removes the partitions that are *behind*: their incremental segments would only compete with the remote segments that are about to have the same records.
 pub(super) fn drop_behind<T>(
     all: &mut Vec<T>,
     bytes: impl Fn(&T) -> u64,
@@ -138,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn each_partition_may_have_two_runs_and_the_smallest_share_a_gibibyte() {
+    fn each_partition_may_have_two_remote_segments_and_the_smallest_share_a_gibibyte() {
         assert_eq!(kept(vec![64; 1_000]).len(), 1_000);
         assert_eq!(kept(vec![1_088, 1]), [1, 1_088]);
         assert_eq!(kept(vec![1_089, 1]), [1]);

@@ -1,4 +1,4 @@
-//! The writer of tails: it reads one object at a time, and puts a few at once.
+//! The writer of incremental segments: it reads one object at a time, and puts a few at once.
 //!
 //! An object takes its memory from the budget of the uploads in one step, and waits in their line. Neither side can thus block the other
 //! for good.
@@ -10,10 +10,10 @@ use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use platform::StoreError;
-use storage::remote::{TailDirectory, TailName, TailSlice};
+use storage::remote::{IncrementalSegmentDirectory, IncrementalSegmentName, IncrementalSlice};
 use tokio::sync::SemaphorePermit;
 
-use super::Tails;
+use super::IncrementalSegments;
 use super::unsent::{Unsent, drop_behind};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
@@ -30,34 +30,39 @@ const GROUP_MAX: usize = 64;
 /// The state that the workers share.
 struct Writer<'a> {
     uploader: &'a Uploader,
-    tails: Mutex<&'a mut Tails>,
+    incremental_segments: Mutex<&'a mut IncrementalSegments>,
     /// Locked by the worker that reads. It is sorted by log dir.
     waiting: tokio::sync::Mutex<VecDeque<Unsent>>,
 }
 
-/// The content of a tail.
+/// The content of an incremental segment.
 #[derive(Default)]
 struct Content {
-    directory: TailDirectory,
+    directory: IncrementalSegmentDirectory,
     chunks: Vec<Bytes>,
     bytes: u64,
 }
 
 /// The batches that one turn at a disk has read.
 struct Chunk {
-    slices: Vec<TailSlice>,
+    slices: Vec<IncrementalSlice>,
     batches: Bytes,
     /// The partitions of its group that have more.
     rest: VecDeque<Unsent>,
 }
 
 /// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a partition that cannot be read.
-pub(super) async fn run(uploader: &Uploader, tails: &mut Tails, unsent: Vec<Unsent>) {
+pub(super) async fn run(
+    uploader: &Uploader,
+    incremental_segments: &mut IncrementalSegments,
+    unsent: Vec<Unsent>,
+) {
     let mut located = locate(&uploader.partitions, unsent).await;
     drop_behind(&mut located, Unsent::stable_bytes, object_bytes(&uploader.partitions));
     located.sort_by_cached_key(Unsent::bytes);
     let waiting = tokio::sync::Mutex::new(by_log_dir(located));
-    let writer = Writer { uploader, tails: Mutex::new(tails), waiting };
+    let writer =
+        Writer { uploader, incremental_segments: Mutex::new(incremental_segments), waiting };
     let mut workers = FuturesUnordered::new();
     for _ in 0..PUTS_MAX {
         workers.push(writer.work());
@@ -75,18 +80,18 @@ impl Writer<'_> {
             }
             let mut parts = content.chunks;
             parts.insert(0, content.directory.encode());
-            let chain = self.tails.lock().chain;
+            let series = self.incremental_segments.lock().series;
             let node = services.node_id;
             let number = services.platform.random.seed();
             let hashed = parts.clone();
             let named = services
                 .platform
                 .workers
-                .run(move || TailName::of(chain, node, number, &hashed))
+                .run(move || IncrementalSegmentName::of(series, node, number, &hashed))
                 .await;
             let Ok(name) = named else { break };
             self.uploader.put(&name.key(), parts).await?;
-            self.tails.lock().add(name, &content.directory);
+            self.incremental_segments.lock().add(name, &content.directory);
         }
         Ok(())
     }
@@ -116,13 +121,13 @@ impl Writer<'_> {
 
 impl Content {
     /// Appends batches. A slice that continues the last one is merged with it.
-    fn add(&mut self, slices: Vec<TailSlice>, batches: Bytes) {
+    fn add(&mut self, slices: Vec<IncrementalSlice>, batches: Bytes) {
         for slice in slices {
             match self.directory.0.last_mut() {
                 Some(last) if last.partition == slice.partition && last.end == slice.first => {
                     (last.end, last.bytes) = (slice.end, last.bytes + slice.bytes);
                 }
-                _ => self.directory.0.push(TailSlice { position: self.bytes, ..slice }),
+                _ => self.directory.0.push(IncrementalSlice { position: self.bytes, ..slice }),
             }
             self.bytes += slice.bytes;
         }
@@ -190,9 +195,16 @@ mod tests {
 
     use super::*;
 
-    fn slice(index: i32, (first, end): (i64, i64), position: u64, bytes: u64) -> TailSlice {
+    fn slice(index: i32, (first, end): (i64, i64), position: u64, bytes: u64) -> IncrementalSlice {
         let partition = (TopicId::ZERO, PartitionIndex(index));
-        TailSlice { partition, series: 7, first: Offset(first), end: Offset(end), position, bytes }
+        IncrementalSlice {
+            partition,
+            slice_sequence: 7,
+            first: Offset(first),
+            end: Offset(end),
+            position,
+            bytes,
+        }
     }
 
     #[test]

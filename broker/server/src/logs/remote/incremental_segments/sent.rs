@@ -1,4 +1,4 @@
-//! The offsets that a [series](storage::remote::Series) has in the store.
+//! The offsets that a [slice sequence](storage::remote::SliceSequence) has in the store.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 /// A leader epoch, and the number of the log's truncations. While both stay the same, each offset keeps its record.
 type Origin = (LeaderEpoch, u64);
 
-/// A series, which has all batches from `first` to `end`.
+/// A slice sequence, which has all batches from `first` to `end`.
 #[derive(Debug)]
 pub(super) struct Sent {
     pub(super) number: u64,
@@ -20,14 +20,14 @@ pub(super) struct Sent {
 }
 
 impl Sent {
-    /// Begins an empty series.
+    /// Begins an empty slice sequence.
     pub(super) fn new(number: u64, origin: Origin, first: Offset) -> Self {
         Self { number, origin, first, end: first, ahead: BTreeMap::new() }
     }
 
-    /// Returns whether it can supply a log from `tail_start` on. Once the remote segments have overtaken it, it would have a gap.
-    pub(super) fn continues(&self, origin: Origin, tail_start: Offset) -> bool {
-        self.origin == origin && (self.first..=self.end).contains(&tail_start)
+    /// Returns whether it can supply a log from `incremental_start` on. Once the remote segments have overtaken it, it would have a gap.
+    pub(super) fn continues(&self, origin: Origin, incremental_start: Offset) -> bool {
+        self.origin == origin && (self.first..=self.end).contains(&incremental_start)
     }
 
     /// Notes that the store has a slice.
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn a_series_continues_only_in_the_same_log_and_where_it_meets_the_runs() {
+    fn a_series_continues_only_in_the_same_log_and_where_it_meets_the_remote_segments() {
         let mut sent = Sent::new(7, ORIGIN, Offset(10));
         sent.add(Offset(10)..Offset(20));
         let continues = [9, 10, 20, 21].map(|start| sent.continues(ORIGIN, Offset(start)));

@@ -1,7 +1,7 @@
-//! A tail: an object with the newest batches of many partitions, which no remote segment has yet. Only backups need tails.
+//! An incremental segment: an object with the newest batches of many partitions, which no remote segment has yet. Only backups need incremental segments.
 //!
 //! ```text
-//! tails/<chain>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
+//! incremental-segments/<chain>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
 //! ```
 
 use bytes::Bytes;
@@ -10,14 +10,14 @@ use uuid::Uuid;
 
 use super::RemoteSegmentError;
 
-/// The beginning of the keys of all tails.
-pub const TAILS_PREFIX: &str = "tails/";
+/// The beginning of the keys of all incremental segments.
+pub const INCREMENTAL_SEGMENTS_PREFIX: &str = "incremental-segments/";
 
-/// The name of a tail in the store.
+/// The name of an incremental segment in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct TailName {
-    /// The chain of backups for which it was written.
-    pub chain: Uuid,
+pub struct IncrementalSegmentName {
+    /// The incremental series for which it was written.
+    pub series: Uuid,
     /// The broker that has written it.
     pub node: NodeId,
     /// A random number.
@@ -30,20 +30,20 @@ pub struct TailName {
     pub crc: u32,
 }
 
-/// Identifies the batches that one leader has put into tails, without a gap and without a truncation in between.
+/// Identifies the batches that one leader has put into incremental segments, without a gap and without a truncation in between.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Series {
-    /// The chain of those tails.
-    pub chain: Uuid,
+pub struct SliceSequence {
+    /// The incremental series of those incremental segments.
+    pub series: Uuid,
     /// The leader.
     pub node: NodeId,
     /// A random number, which their directories have.
     pub number: u64,
 }
 
-impl TailName {
+impl IncrementalSegmentName {
     /// Names the object that consists of these parts. The first one is its directory.
-    pub fn of(chain: Uuid, node: NodeId, number: u64, parts: &[Bytes]) -> Self {
+    pub fn of(series: Uuid, node: NodeId, number: u64, parts: &[Bytes]) -> Self {
         let mut hasher = crc32fast::Hasher::new();
         let mut bytes = 0;
         for part in parts {
@@ -51,7 +51,7 @@ impl TailName {
             bytes += part.len() as u64;
         }
         let directory_bytes = parts.first().map_or(0, |directory| directory.len() as u32);
-        Self { chain, node, number, directory_bytes, bytes, crc: hasher.finalize() }
+        Self { series, node, number, directory_bytes, bytes, crc: hasher.finalize() }
     }
 
     /// Checks that these bytes are the whole, intact object with this name.
@@ -65,26 +65,26 @@ impl TailName {
         Ok(())
     }
 
-    /// Returns the beginning of the keys of a chain's tails.
-    pub fn prefix(chain: Uuid) -> String {
-        format!("{TAILS_PREFIX}{}/", chain.simple())
+    /// Returns the beginning of the keys of an incremental series's incremental segments.
+    pub fn prefix(series: Uuid) -> String {
+        format!("{INCREMENTAL_SEGMENTS_PREFIX}{}/", series.simple())
     }
 
     /// Returns the key of the object.
     pub fn key(&self) -> String {
-        let Self { chain, node, number, directory_bytes, bytes, crc } = *self;
-        format!("{}{node}_{number:016x}_{directory_bytes}_{bytes}_{crc:08x}", Self::prefix(chain))
+        let Self { series, node, number, directory_bytes, bytes, crc } = *self;
+        format!("{}{node}_{number:016x}_{directory_bytes}_{bytes}_{crc:08x}", Self::prefix(series))
     }
 
     /// Parses a key. Returns `None` unless [`Self::key`] could have returned it.
     pub fn parse(key: &str) -> Option<Self> {
-        let (chain, name) = key.strip_prefix(TAILS_PREFIX)?.split_once('/')?;
+        let (series, name) = key.strip_prefix(INCREMENTAL_SEGMENTS_PREFIX)?.split_once('/')?;
         let [node, number, directory_bytes, bytes, crc] = Vec::from_iter(name.split('_'))[..]
         else {
             return None;
         };
         let name = Self {
-            chain: Uuid::try_parse(chain).ok()?,
+            series: Uuid::try_parse(series).ok()?,
             node: NodeId(node.parse().ok()?),
             number: u64::from_str_radix(number, 16).ok()?,
             directory_bytes: directory_bytes.parse().ok()?,
@@ -100,11 +100,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_exact_key_of_a_tail_parses() {
-        let key = "tails/00000000000000000000000000000007/3_00000000000000ff_90_4096_0000abcd";
-        assert_eq!(TailName::parse(key).map(|name| name.key()).as_deref(), Some(key));
+    fn only_the_exact_key_of_an_incremental_segment_parses() {
+        let key = "incremental-segments/00000000000000000000000000000007/3_00000000000000ff_90_4096_0000abcd";
+        assert_eq!(IncrementalSegmentName::parse(key).map(|name| name.key()).as_deref(), Some(key));
         for other in [format!("{key}.bak"), key.replace("/3_", "/03_"), key.replace("_90", "")] {
-            assert_eq!(TailName::parse(&other), None, "{other}");
+            assert_eq!(IncrementalSegmentName::parse(&other), None, "{other}");
         }
     }
 }

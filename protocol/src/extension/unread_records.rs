@@ -1,11 +1,11 @@
-//! Tails: the records after committed offsets, which a leader describes to a group coordinator. Times are in milliseconds.
+//! The records after committed offsets, which a leader describes to a group coordinator. Times are in milliseconds.
 
 use super::messages;
 
 messages! {
     /// Asks a broker for the partitions that it leads among these.
     #[derive(Debug, Default)]
-    DescribeTails {
+    DescribeUnreadRecords {
         /// The partitions.
         partitions: Vec<CommittedOffsets>,
     }
@@ -23,7 +23,7 @@ messages! {
 
     /// A partition on its leader.
     #[derive(Debug, Default)]
-    PartitionTails {
+    PartitionUnreadRecords {
         /// The topic.
         topic: String,
         /// The partition's index.
@@ -32,13 +32,13 @@ messages! {
         start: i64,
         /// The high watermark.
         end: i64,
-        /// The tails that the leader could read, in the order of the request.
-        tails: Vec<Tail>,
+        /// The unread records that the leader could read, in the order of the request.
+        unread_records: Vec<UnreadRecords>,
     }
 
     /// The records after one committed offset.
     #[derive(Copy, Debug, Default)]
-    Tail {
+    UnreadRecords {
         /// The committed offset.
         committed: i64,
         /// The first of the records, if there are any.

@@ -1,16 +1,16 @@
-//! The sweep: checks that the store has all objects that are needed, and deletes the others. No other code deletes remote segments and tails.
+//! The garbage collection: checks that the store has all objects that are needed, and deletes the others. No other code deletes remote segments and incremental segments.
 //!
 //! It runs beside the backups. Its steps must keep their order:
 //!
 //! 1. Read the backups. With the metadata, they tell which objects are needed.
-//! 2. List the remote segments and the tails, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
+//! 2. List the remote segments and the incremental segments, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
 //!    The others are candidates for deletion.
 //! 3. Report the damage, which is whatever is needed and has no intact object.
-//! 4. While the planner takes no backup, list the backups again, and read the new ones. A cluster that was restored meanwhile shows up
+//! 4. While the backup coordinator takes no backup, list the backups again, and read the new ones. A cluster that was restored meanwhile shows up
 //!    here before it needs an object.
-//! 5. Commit a round, which ends all other chains. Its image comes after step 2, so it knows every leader and chain that has written
-//!    a candidate. Stop if a backup is foreign, or another chain has had a round.
-//! 6. Delete the candidates that neither that image, nor a backup, nor the current chain needs.
+//! 5. Commit a backup generation, which ends all other incremental series. Its image comes after step 2, so it knows every leader and incremental series that has written
+//!    a candidate. Stop if a backup is foreign, or another incremental series has had a backup generation.
+//! 6. Delete the candidates that neither that image, nor a backup, nor the current incremental series needs.
 //!
 //! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
 
@@ -27,20 +27,22 @@ use futures::future::join_all;
 use platform::{Object, Pages, Retries, Store};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use storage::remote::{REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX, TailName};
+use storage::remote::{
+    INCREMENTAL_SEGMENTS_PREFIX, IncrementalSegmentName, REMOTE_SEGMENTS_PREFIX,
+};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
+use super::backup_generation::{BackupGeneration, IncrementalSeries};
 use super::listing::Listing;
-use super::needs::Needs;
-use super::round::{Chain, Round};
+use super::needs::LiveSet;
 use super::{REQUESTS_MAX, compute, store_failed};
 use crate::Broker;
 use crate::logs::remote::Remote;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The most objects that one sweep deletes. They take 10 MB; later sweeps find the others.
+/// The most objects that one garbage collection deletes. They take 10 MB; later garbage collections find the others.
 const CANDIDATES_MAX: usize = 100_000;
 
 /// The number of attempts at steps 4 and 5. A backup would wait for a retry within them.
@@ -49,69 +51,69 @@ const ATTEMPTS: usize = 10;
 /// The pause between two of those attempts.
 const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
-/// The planner's order for one sweep.
-pub(super) struct Sweep {
+/// The backup coordinator's order for one garbage collection.
+pub(super) struct GarbageCollection {
     pub(super) listing: Listing,
     /// All backups that the listing lacks are taken from this image, or a later one.
     pub(super) image: Arc<Image>,
-    /// The planner holds the lock while it takes a backup.
-    pub(super) chain: Arc<Mutex<Chain>>,
-    /// Consecutive sweeps have consecutive numbers, and so take turns at the scrub.
+    /// The backup coordinator holds the lock while it takes a backup.
+    pub(super) series: Arc<Mutex<IncrementalSeries>>,
+    /// Consecutive garbage collections have consecutive numbers, and so take turns at the scrub.
     pub(super) number: u64,
 }
 
-/// A sweep, and a channel that its planner closes to cancel it. The sweep closes it when it has ended.
-pub(super) type Order = (Sweep, oneshot::Receiver<()>);
+/// A garbage collection, and a channel that its backup coordinator closes to cancel it. The garbage collection closes it when it has ended.
+pub(super) type CollectionRequest = (GarbageCollection, oneshot::Receiver<()>);
 
 /// The result of steps 1 and 2.
 #[derive(Debug)]
-struct Survey {
-    needs: Needs,
-    /// The needed offsets and tails for which no intact object has turned up.
+struct MarkResult {
+    needs: LiveSet,
+    /// The needed offsets and incremental segments for which no intact object has turned up.
     missing_remote_segments: RemoteOffsetRanges,
-    missing_tails: BTreeSet<TailName>,
+    missing_incremental_segments: BTreeSet<IncrementalSegmentName>,
     candidates: Vec<ObjectName>,
 }
 
-/// Returns the number of whole intervals since 1970. A sweep is due when it changes, so that restarts do not put it off.
+/// Returns the number of whole intervals since 1970. A garbage collection is due when it changes, so that restarts do not put it off.
 pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
     let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
     date.get().unsigned_abs() / interval_ms
 }
 
-/// Carries out one sweep after the other.
+/// Carries out one garbage collection after the other.
 pub(super) async fn serve(
     broker: &Broker,
     remote: &Remote,
-    mut orders: mpsc::UnboundedReceiver<Order>,
+    mut orders: mpsc::UnboundedReceiver<CollectionRequest>,
 ) {
-    while let Some((sweep, mut cancelled)) = orders.recv().await {
-        let swept = tokio::select! {
+    while let Some((garbage_collection, mut cancelled)) = orders.recv().await {
+        let collected = tokio::select! {
             biased;
             _ = &mut cancelled => continue,
-            swept = Box::pin(sweep.run(broker, remote)) => swept,
+            collected = Box::pin(garbage_collection.run(broker, remote)) => collected,
         };
-        let failed_sweeps = &broker.backups.failed_sweeps;
-        if let Err(error) = swept {
-            warn!(error = %error.message, "the sweep has stopped");
-            failed_sweeps.fetch_add(1, Ordering::Relaxed);
+        let failed_collections = &broker.backups.failed_collections;
+        if let Err(error) = collected {
+            warn!(error = %error.message, "the garbage collection has stopped");
+            failed_collections.fetch_add(1, Ordering::Relaxed);
         } else {
-            failed_sweeps.store(0, Ordering::Relaxed);
+            failed_collections.store(0, Ordering::Relaxed);
         }
     }
 }
 
-impl Sweep {
+impl GarbageCollection {
     async fn run(&self, broker: &Broker, remote: &Remote) -> Result<(), ApiError> {
         let mut survey = self.survey(broker, remote).await?;
         broker.partitions.report_damage(survey.findings(self.image.remote().damage())).await?;
-        if survey.candidates.is_empty() || !self.listing.allows_sweep(self.image.remote()) {
+        if survey.candidates.is_empty() || !self.listing.allows_gc(self.image.remote()) {
             return Ok(());
         }
         let mut attempts = 1;
-        let round = loop {
+        let backup_generation = loop {
             match self.conclude(broker, remote, &mut survey.needs).await {
-                Ok(round) => break round,
+                Ok(backup_generation) => break backup_generation,
                 Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
                     attempts += 1
                 }
@@ -119,26 +121,26 @@ impl Sweep {
             }
             sleep(ATTEMPT_PAUSE).await;
         };
-        let garbage = compute(broker, move || survey.garbage(&round)).await?;
+        let garbage = compute(broker, move || survey.garbage(&backup_generation)).await?;
         delete(&*remote.bucket, &garbage).await
     }
 
     /// Steps 1 and 2.
-    async fn survey(&self, broker: &Broker, remote: &Remote) -> Result<Survey, ApiError> {
+    async fn survey(&self, broker: &Broker, remote: &Remote) -> Result<MarkResult, ApiError> {
         let image = Arc::clone(&self.image);
-        let mut needs = Needs::default();
+        let mut needs = LiveSet::default();
         needs.remote_segments =
             compute(broker, move || image.remote().offset_ranges().collect()).await?;
         for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
             needs.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
         }
-        let mut survey = Survey {
+        let mut survey = MarkResult {
             missing_remote_segments: needs.remote_segments.clone(),
-            missing_tails: needs.tails.clone(),
+            missing_incremental_segments: needs.incremental_segments.clone(),
             needs,
             candidates: Vec::new(),
         };
-        for prefix in [REMOTE_SEGMENTS_PREFIX, TAILS_PREFIX] {
+        for prefix in [REMOTE_SEGMENTS_PREFIX, INCREMENTAL_SEGMENTS_PREFIX] {
             let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await.map_err(store_failed)? {
                 for (name, length) in compute(broker, move || parse(&page)).await? {
@@ -155,7 +157,7 @@ impl Sweep {
         Ok(survey)
     }
 
-    /// Reads an object if it is this sweep's turn, or if it was damaged: an operator may have put it back.
+    /// Reads an object if it is this garbage collection's turn, or if it was damaged: an operator may have put it back.
     async fn passes_scrub(
         &self,
         broker: &Broker,
@@ -168,11 +170,11 @@ impl Sweep {
                 damage.remote_segments().overlaps(RemoteOffsetRange::of_remote_segment(it)),
                 (it.remote_segment.epoch_range.number, it.remote_segment.first.get()),
             ),
-            ObjectName::Tail(it) => (damage.has_object(&it.key()), (it.number, 0)),
+            ObjectName::IncrementalSegment(it) => (damage.has_object(&it.key()), (it.number, 0)),
         };
         let config = broker.config();
         let turns = (config.remote.scrub_interval.as_millis()
-            / config.remote.sweep_interval.as_millis())
+            / config.remote.gc_interval.as_millis())
         .max(1) as u64;
         let turn = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % turns;
         if !was_damaged && turn != self.number % turns {
@@ -191,38 +193,38 @@ impl Sweep {
         &self,
         broker: &Broker,
         remote: &Remote,
-        needs: &mut Needs,
-    ) -> Result<Round, ApiError> {
-        let mut chain = self.chain.lock().await;
-        if !chain.has_rounds() {
-            // Only a gap between two rounds of this chain shows that another one has had a round.
-            chain.next_round(broker).await?;
+        needs: &mut LiveSet,
+    ) -> Result<BackupGeneration, ApiError> {
+        let mut series = self.series.lock().await;
+        if !series.has_generations() {
+            // Only a gap between two backup generations of this incremental series shows that another one has had a backup generation.
+            series.next_generation(broker).await?;
         }
         let listing = Listing::fetch(&*remote.bucket).await?;
         for name in listing.backups().keys() {
             needs.add(broker, &remote.bucket, &listing, name, Retries::NONE).await?;
         }
-        let own = chain.id;
-        let round = chain.next_round(broker).await?;
-        // That planner may have written backups since the listing.
-        if round.chain != own {
+        let own = series.id;
+        let backup_generation = series.next_generation(broker).await?;
+        // That backup coordinator may have written backups since the listing.
+        if backup_generation.series != own {
             let message = "another broker has taken backups meanwhile";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        if !listing.allows_sweep(round.image.remote()) {
+        if !listing.allows_gc(backup_generation.image.remote()) {
             let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        Ok(round)
+        Ok(backup_generation)
     }
 }
 
-/// Returns the remote segments and the tails in a page, with their lengths. Objects with other names are never garbage.
+/// Returns the remote segments and the incremental segments in a page, with their lengths. Objects with other names are never garbage.
 fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
     page.iter().filter_map(|object| Some((ObjectName::parse(&object.key)?, object.bytes))).collect()
 }
 
-impl Survey {
+impl MarkResult {
     fn add_candidate(&mut self, name: ObjectName, image: &Image) {
         let is_awaited = matches!(&name, ObjectName::Run(remote_segment) if image.needs_remote_segment(remote_segment));
         if !is_awaited && self.candidates.len() < CANDIDATES_MAX {
@@ -235,11 +237,13 @@ impl Survey {
             ObjectName::Run(remote_segment) => self
                 .missing_remote_segments
                 .remove(RemoteOffsetRange::of_remote_segment(remote_segment)),
-            ObjectName::Tail(tail) => _ = self.missing_tails.remove(tail),
+            ObjectName::IncrementalSegment(incremental_segment) => {
+                _ = self.missing_incremental_segments.remove(incremental_segment)
+            }
         }
     }
 
-    /// Returns the differences from the damage that was known when the sweep began. Later reports of leaders stand.
+    /// Returns the differences from the damage that was known when the garbage collection began. Later reports of leaders stand.
     fn findings(&self, known: &Damage) -> ReportDamage {
         let mut report = ReportDamage::default();
         report.found.extend(
@@ -255,7 +259,9 @@ impl Survey {
                 .iter()
                 .map(DamagedItem::RemoteSegments),
         );
-        let mut objects = BTreeSet::from_iter(self.missing_tails.iter().map(TailName::key));
+        let mut objects = BTreeSet::from_iter(
+            self.missing_incremental_segments.iter().map(IncrementalSegmentName::key),
+        );
         objects.extend(self.needs.damaged.iter().map(|name| name.key()));
         for key in known.objects() {
             if !objects.remove(key) {
@@ -266,13 +272,20 @@ impl Survey {
         report
     }
 
-    /// Returns the candidates that nothing needs after this round.
-    fn garbage(self, round: &Round) -> Vec<ObjectName> {
+    /// Returns the candidates that nothing needs after this backup generation.
+    fn garbage(self, backup_generation: &BackupGeneration) -> Vec<ObjectName> {
         let is_in_use = |name: &ObjectName| match name {
-            ObjectName::Run(remote_segment) => round.image.needs_remote_segment(remote_segment),
-            // A chain that the metadata does not know is another cluster's.
-            ObjectName::Tail(tail) => {
-                tail.chain == round.chain || round.image.remote().round(tail.chain).is_none()
+            ObjectName::Run(remote_segment) => {
+                backup_generation.image.needs_remote_segment(remote_segment)
+            }
+            // An incremental series that the metadata does not know is another cluster's.
+            ObjectName::IncrementalSegment(incremental_segment) => {
+                incremental_segment.series == backup_generation.series
+                    || backup_generation
+                        .image
+                        .remote()
+                        .backup_generation(incremental_segment.series)
+                        .is_none()
             }
         };
         let mut garbage = self.candidates;
@@ -281,7 +294,7 @@ impl Survey {
     }
 }
 
-/// Deletes objects. It gives up if the store deletes none of a group; the next sweep finds the rest again.
+/// Deletes objects. It gives up if the store deletes none of a group; the next garbage collection finds the rest again.
 async fn delete(store: &dyn Store, garbage: &[ObjectName]) -> Result<(), ApiError> {
     let mut objects = 0;
     for group in garbage.chunks(REQUESTS_MAX) {

@@ -1,4 +1,4 @@
-//! The cut through the logs. Commits wait for it, so it reads no file.
+//! The snapshot through the logs. Commits wait for it, so it reads no file.
 
 use std::sync::Arc;
 
@@ -15,17 +15,17 @@ use crate::logs::remote::upload::is_uploaded;
 
 /// A leader's log at one moment.
 #[derive(Debug)]
-pub(crate) struct LogCut {
-    /// Its entry in a backup, still without a series.
+pub(crate) struct LogSnapshot {
+    /// Its entry in a backup, still without a slice sequence.
     pub(super) log: LogBackup,
     /// Its records after the remote segments, if it has any.
-    pub(super) tail: Option<(Arc<HostedPartition>, Excerpt)>,
+    pub(super) incremental_segment: Option<(Arc<HostedPartition>, Excerpt)>,
     /// No remote segment can pass this offset.
     pub(super) last_stable: Offset,
     held: Vec<ProducerId>,
 }
 
-impl LogCut {
+impl LogSnapshot {
     /// Returns the transactions that still lacked their markers from the history of an undeleted topic.
     pub(crate) fn held(&self) -> impl Iterator<Item = (Key, ProducerId)> {
         self.held.iter().map(|producer| (self.log.partition, *producer))
@@ -48,17 +48,21 @@ impl Partitions {
 
     /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It omits those that cannot be read or
     /// trusted. Blocks.
-    pub(crate) fn cut_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogCut> {
-        let (topics, mut cuts) = (self.registry.topics(), Vec::new());
+    pub(crate) fn snapshot_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogSnapshot> {
+        let (topics, mut snapshots) = (self.registry.topics(), Vec::new());
         for topic in topics.all().filter(|it| !it.name.is_internal() && select(&it.name)) {
             let is_backed_up = is_uploaded(&topic.name, &topic.config());
             let hosted = topic.partitions.iter().flatten();
-            cuts.extend(hosted.filter_map(|hosted| self.cut_log(hosted, is_backed_up)));
+            snapshots.extend(hosted.filter_map(|hosted| self.snapshot_log(hosted, is_backed_up)));
         }
-        cuts
+        snapshots
     }
 
-    fn cut_log(&self, hosted: &Arc<HostedPartition>, is_backed_up: bool) -> Option<LogCut> {
+    fn snapshot_log(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        is_backed_up: bool,
+    ) -> Option<LogSnapshot> {
         if !self.dirs[hosted.log_dir()].is_responsive() {
             return None;
         }
@@ -81,25 +85,30 @@ impl Partitions {
                 end,
                 Coverage::Excluded,
             );
-            return Some(LogCut { log, tail: None, last_stable, held: Vec::new() });
+            return Some(LogSnapshot {
+                log,
+                incremental_segment: None,
+                last_stable,
+                held: Vec::new(),
+            });
         }
         if partition.log().suspect_from().is_some() {
             return None;
         }
-        let tail_start = remote.end().max(offsets.local_start);
-        let excerpt = (tail_start < end).then(|| partition.log().excerpt(tail_start));
-        let (series, coverage) = (None, Coverage::Complete);
-        Some(LogCut {
+        let incremental_start = remote.end().max(offsets.local_start);
+        let excerpt = (incremental_start < end).then(|| partition.log().excerpt(incremental_start));
+        let (slice_sequence, coverage) = (None, Coverage::Complete);
+        Some(LogSnapshot {
             log: LogBackup {
                 partition: key,
                 leader_epoch,
                 remote,
-                tail_start,
+                incremental_start,
                 end,
-                series,
+                slice_sequence,
                 coverage,
             },
-            tail: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
+            incremental_segment: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
             last_stable,
             held: partition.held_producers().to_vec(),
         })

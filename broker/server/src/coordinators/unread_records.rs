@@ -1,4 +1,4 @@
-//! The tails of partitions: the records that groups have yet to read.
+//! The records that groups have yet to read.
 //!
 //! A coordinator knows only the committed offsets, so it asks the leaders of the partitions. Its own replica would not do: it may have
 //! none, or one that is out of sync.
@@ -11,7 +11,9 @@ use client::health::unread;
 use config::TopicConfig;
 use engine::partition::Offsets;
 use futures::future::{join, join_all};
-use protocol::extension::{CommittedOffsets, DescribeTails, FirstUnread, PartitionTails, Tail};
+use protocol::extension::{
+    CommittedOffsets, DescribeUnreadRecords, FirstUnread, PartitionUnreadRecords, UnreadRecords,
+};
 use protocol::ids::{NodeId, Offset, PartitionIndex};
 use tokio::time::timeout;
 
@@ -19,10 +21,10 @@ use super::positions::Group;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 
-/// Sets the lag and the tail of each position whose leader responds within `wait`.
+/// Sets the lag and the unread records of each position whose leader responds within `wait`.
 pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Duration) {
-    // Reading the tails may be slow. A request without offsets, on its own connection, gets the lag in records nevertheless.
-    let (extents, tails) = join(
+    // Reading the unread records may be slow. A request without offsets, on its own connection, gets the lag in records nevertheless.
+    let (extents, unread_records) = join(
         call_leaders(broker, "lag", requests(broker, groups, false), wait),
         call_leaders(broker, "backlog", requests(broker, groups, true), wait),
     )
@@ -32,14 +34,16 @@ pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Durat
         let extent = extents.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
         at.start = extent.map(|(start, _)| start);
         at.lag = extent.map(|extent| (unread(at.committed, extent) - at.finished).max(0));
-        at.tail = tails.get(&key).and_then(|it| {
-            let found = it.tails.binary_search_by_key(&at.next().get(), |tail| tail.committed);
-            Some(it.tails[found.ok()?])
+        at.unread_range = unread_records.get(&key).and_then(|it| {
+            let found = it
+                .unread_records
+                .binary_search_by_key(&at.next().get(), |unread_range| unread_range.committed);
+            Some(it.unread_records[found.ok()?])
         });
     }
 }
 
-type Requests = BTreeMap<NodeId, DescribeTails>;
+type Requests = BTreeMap<NodeId, DescribeUnreadRecords>;
 
 fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
     let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
@@ -66,10 +70,13 @@ async fn call_leaders(
     task: &'static str,
     requests: Requests,
     wait: Duration,
-) -> BTreeMap<(String, i32), PartitionTails> {
-    let call = |(leader, request): (NodeId, DescribeTails)| async move {
+) -> BTreeMap<(String, i32), PartitionUnreadRecords> {
+    let call = |(leader, request): (NodeId, DescribeUnreadRecords)| async move {
         if leader == broker.node_id {
-            return broker.blocking(move |broker| broker.describe_tails(&request)).await.ok();
+            return broker
+                .blocking(move |broker| broker.describe_unread_records(&request))
+                .await
+                .ok();
         }
         broker.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
     };
@@ -80,26 +87,34 @@ async fn call_leaders(
 
 impl Broker {
     /// Describes the requested partitions that this broker leads. May block on a disk.
-    pub(crate) fn describe_tails(&self, request: &DescribeTails) -> Vec<PartitionTails> {
+    pub(crate) fn describe_unread_records(
+        &self,
+        request: &DescribeUnreadRecords,
+    ) -> Vec<PartitionUnreadRecords> {
         let topics = self.registry().topics();
         let describe = |wanted: &CommittedOffsets| {
             let topic = topics.by_name(&wanted.topic)?;
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
             let offsets =
                 self.partitions.observe(hosted).filter(|it| it.leader().is_ok())?.offsets();
-            let tail = |offset: &i64| self.tail(hosted, &topic.config(), Offset(*offset));
-            Some(PartitionTails {
+            let unread_range = |offset: &i64| self.tail(hosted, &topic.config(), Offset(*offset));
+            Some(PartitionUnreadRecords {
                 topic: wanted.topic.clone(),
                 partition: wanted.partition,
                 start: offsets.start.get(),
                 end: offsets.high_watermark.get(),
-                tails: wanted.offsets.iter().filter_map(tail).collect(),
+                unread_records: wanted.offsets.iter().filter_map(unread_range).collect(),
             })
         };
         request.partitions.iter().filter_map(describe).collect()
     }
 
-    fn tail(&self, hosted: &HostedPartition, config: &TopicConfig, from: Offset) -> Option<Tail> {
+    fn tail(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+        from: Offset,
+    ) -> Option<UnreadRecords> {
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
         let Offsets { start, local_start, last_stable, high_watermark, .. } = partition.offsets();
         let unread = if from.max(start) < local_start {
@@ -135,6 +150,6 @@ impl Broker {
                 last_stable: last_stable.get(),
             }
         });
-        Some(Tail { committed: from.get(), first, bytes_per_second: rate })
+        Some(UnreadRecords { committed: from.get(), first, bytes_per_second: rate })
     }
 }

@@ -1,6 +1,6 @@
-//! A broker's part in a backup: it notes a *cut* through its logs, and then writes their tails.
+//! A broker's part in a backup: it notes a *snapshot* through its logs, and then writes their incremental segments.
 //!
-//! A cut is consistent if no transaction commits while it is noted. The planner begins each [`Step`] only after all brokers have ended
+//! A snapshot is consistent if no transaction commits while it is noted. The backup coordinator begins each [`Step`] only after all brokers have ended
 //! the previous one. Delaying the commits makes that likely, but only the comparison in [`Step::Compare`] makes it safe.
 
 use std::sync::Arc;
@@ -23,10 +23,10 @@ use crate::Broker;
 use crate::coordinators::commit_hold::CommitHold;
 use crate::logs::hosted::Topics;
 use crate::logs::remote::bucket::Bucket;
-use crate::logs::remote::tails::{LogCut, Tails};
+use crate::logs::remote::incremental_segments::{IncrementalSegments, LogSnapshot};
 use crate::logs::remote::upload::is_uploaded;
 
-/// The time after which the cut of a silent planner is dropped, with the segments that it keeps alive.
+/// The time after which the snapshot of a silent backup coordinator is dropped, with the segments that it keeps alive.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 
 /// The steps of a backup, in their order.
@@ -42,7 +42,7 @@ pub(super) enum Step {
     Ends,
     /// Notes the end of the schemas, checks that no transaction has committed, and ends the delay.
     Compare,
-    /// Writes the tails, and returns a [`BrokerReport`].
+    /// Writes the incremental segments, and returns a [`BrokerReport`].
     Report,
 }
 
@@ -58,39 +58,42 @@ impl Step {
 
 /// The state of a broker between the steps.
 #[derive(Debug, Default)]
-pub(super) struct Cuts {
-    current: Mutex<Option<Cut>>,
-    tails: tokio::sync::Mutex<Tails>,
+pub(super) struct Snapshots {
+    current: Mutex<Option<ConsistentSnapshot>>,
+    incremental_segments: tokio::sync::Mutex<IncrementalSegments>,
     /// The number of probes that have found a change.
     changes: AtomicU64,
-    /// The image with which the last cut began.
+    /// The image with which the last snapshot began.
     image: Mutex<Option<Arc<Image>>>,
 }
 
 #[derive(Debug)]
-struct Cut {
+struct ConsistentSnapshot {
     attempt: i64,
     began: Instant,
     /// The last step that has ended.
     step: Step,
     hold: Option<CommitHold>,
-    /// The image with which the previous cut began.
+    /// The image with which the previous snapshot began.
     earlier: Option<Arc<Image>>,
     /// The partitions that were open in [`Step::Ends`].
     hosted: Topics,
-    logs: Vec<LogCut>,
+    logs: Vec<LogSnapshot>,
     report: BrokerReport,
 }
 
-impl Cuts {
+impl Snapshots {
     pub(super) fn drop_abandoned(&self) {
-        let abandoned = self.current.lock().take_if(|cut| cut.began.elapsed() > ABANDONED_AFTER);
+        let abandoned =
+            self.current.lock().take_if(|snapshot| snapshot.began.elapsed() > ABANDONED_AFTER);
         drop(abandoned);
     }
 
-    /// Takes the cut of an attempt, if `step` is its next one.
-    fn take(&self, attempt: i64, step: Step) -> Result<Cut, ApiError> {
-        let fits = |cut: &mut Cut| cut.attempt == attempt && cut.step as i8 + 1 == step as i8;
+    /// Takes the snapshot of an attempt, if `step` is its next one.
+    fn take(&self, attempt: i64, step: Step) -> Result<ConsistentSnapshot, ApiError> {
+        let fits = |snapshot: &mut ConsistentSnapshot| {
+            snapshot.attempt == attempt && snapshot.step as i8 + 1 == step as i8
+        };
         let taken = self.current.lock().take_if(fits);
         taken.ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, "another backup has begun"))
     }
@@ -105,8 +108,8 @@ pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<B
         match step {
             Step::Probe => probe(broker).await,
             Step::Report => {
-                let cut = broker.backups.cuts.take(request.attempt, step)?;
-                report(broker, bucket, &request, cut).await
+                let snapshot = broker.backups.snapshots.take(request.attempt, step)?;
+                report(broker, bucket, &request, snapshot).await
             }
             _ => advance(broker, &request, step).await.map(|()| Bytes::new()),
         }
@@ -117,7 +120,8 @@ pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<B
 
 async fn probe(broker: &Arc<Broker>) -> Result<Bytes, ApiError> {
     let count = |broker: &Arc<Broker>| {
-        let (changes, is_new) = (&broker.backups.cuts.changes, broker.partitions.take_changes());
+        let (changes, is_new) =
+            (&broker.backups.snapshots.changes, broker.partitions.take_changes());
         changes.fetch_add(is_new.into(), Ordering::SeqCst) + u64::from(is_new)
     };
     let changes = broker.blocking(count).await.map_err(|error| panicked(&error))?;
@@ -125,31 +129,35 @@ async fn probe(broker: &Arc<Broker>) -> Result<Bytes, ApiError> {
 }
 
 async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Result<(), ApiError> {
-    let cuts = &broker.backups.cuts;
-    let cut = if step == Step::Hold {
+    let snapshots = &broker.backups.snapshots;
+    let snapshot = if step == Step::Hold {
         begin(broker, request).await
     } else {
-        let cut = cuts.take(request.attempt, step)?;
-        broker.blocking(move |it| note(it, cut, step)).await.map_err(|error| panicked(&error))?
+        let snapshot = snapshots.take(request.attempt, step)?;
+        broker
+            .blocking(move |it| note(it, snapshot, step))
+            .await
+            .map_err(|error| panicked(&error))?
     };
-    let replaced = cuts.current.lock().replace(cut);
+    let replaced = snapshots.current.lock().replace(snapshot);
     drop(replaced);
     Ok(())
 }
 
-/// Returns an image that has the planner's last round.
+/// Returns an image that has the backup coordinator's last backup generation.
 async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
-    let (mut images, round) = (broker.controller.subscribe(), request.round.cast_unsigned());
-    let is_fresh = images.wait_for(|image| image.remote().last_number() >= round);
+    let (mut images, backup_generation) =
+        (broker.controller.subscribe(), request.backup_generation.cast_unsigned());
+    let is_fresh = images.wait_for(|image| image.remote().last_number() >= backup_generation);
     drop(is_fresh.await);
     broker.image()
 }
 
-async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
-    // An older image may name remote segments that the last sweep has deleted.
+async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> ConsistentSnapshot {
+    // An older image may name remote segments that the last garbage collection has deleted.
     let image = fresh_image(broker, request).await;
-    let earlier = broker.backups.cuts.image.lock().replace(image);
-    Cut {
+    let earlier = broker.backups.snapshots.image.lock().replace(image);
+    ConsistentSnapshot {
         attempt: request.attempt,
         began: Instant::now(),
         step: Step::Hold,
@@ -162,28 +170,29 @@ async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> Cut {
 }
 
 /// Blocks.
-fn note(broker: &Broker, mut cut: Cut, step: Step) -> Cut {
+fn note(broker: &Broker, mut snapshot: ConsistentSnapshot, step: Step) -> ConsistentSnapshot {
     // The topic of a schema registry is noted last, so that a backup has the schema of each record.
     let is_schemas = |topic: &TopicName| topic.as_str() == TopicName::SCHEMAS;
     if step == Step::Ends {
-        cut.hosted = Topics::clone(&broker.partitions.registry.topics());
+        snapshot.hosted = Topics::clone(&broker.partitions.registry.topics());
     }
     match step {
-        Step::Offsets => cut.report.coordinators = broker.back_up_coordinators(),
-        Step::Ends => cut.logs = broker.partitions.cut_logs(|topic| !is_schemas(topic)),
+        Step::Offsets => snapshot.report.coordinators = broker.back_up_coordinators(),
+        Step::Ends => snapshot.logs = broker.partitions.snapshot_logs(|topic| !is_schemas(topic)),
         _ => {
-            cut.report.quiet = cut.hold.take().map(CommitHold::release).unwrap_or_default();
-            cut.logs.extend(broker.partitions.cut_logs(is_schemas));
+            snapshot.report.quiet =
+                snapshot.hold.take().map(CommitHold::release).unwrap_or_default();
+            snapshot.logs.extend(broker.partitions.snapshot_logs(is_schemas));
         }
     }
-    Cut { step, ..cut }
+    ConsistentSnapshot { step, ..snapshot }
 }
 
 async fn report(
     broker: &Arc<Broker>,
     bucket: &Bucket,
     request: &TakeBackup,
-    Cut { earlier, hosted, logs, mut report, .. }: Cut,
+    ConsistentSnapshot { earlier, hosted, logs, mut report, .. }: ConsistentSnapshot,
 ) -> Result<Bytes, ApiError> {
     // The first backup of the cluster may have arrived since the last listing.
     if !bucket.is_own() {
@@ -193,9 +202,10 @@ async fn report(
     let image = timeout(Step::Hold.limit(), fresh_image(broker, request))
         .await
         .unwrap_or_else(|_| broker.image());
-    report.held = logs.iter().flat_map(LogCut::held).collect();
-    let mut tails = broker.backups.cuts.tails.lock().await;
-    (report.logs, report.tails) = tails.write(&broker.partitions, request.chain, logs).await;
+    report.held = logs.iter().flat_map(LogSnapshot::held).collect();
+    let mut incremental_segments = broker.backups.snapshots.incremental_segments.lock().await;
+    (report.logs, report.incremental_segments) =
+        incremental_segments.write(&broker.partitions, request.series, logs).await;
     let this = Arc::clone(broker);
     let encode = move || {
         if let Some(earlier) = earlier {
@@ -208,7 +218,7 @@ async fn report(
     compute(broker, encode).await
 }
 
-/// Returns the new partitions whose first leader is this broker, and which it had not opened at the cut. They were empty then. Without
+/// Returns the new partitions whose first leader is this broker, and which it had not opened at the snapshot. They were empty then. Without
 /// them, a client that keeps creating topics would make every backup inconsistent.
 fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();

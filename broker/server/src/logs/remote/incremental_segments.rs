@@ -1,0 +1,116 @@
+//! Incremental segments: the records that a backup needs, but that no remote segment has yet.
+//!
+//! ```text
+//! cut_logs ─► LogCut ─► minus its slice sequence ─► measure ─► is it behind? ─► read, check, PUT ─► the slice sequence grows
+//! ```
+//!
+//! All partitions of a broker share the objects, and an incremental series writes each batch once.
+
+mod sent;
+mod snapshot;
+mod unsent;
+mod writer;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::metadata::backup::LogBackup;
+use storage::remote::{IncrementalSegmentDirectory, IncrementalSegmentName, SliceSequence};
+use tokio::time::timeout;
+use uuid::Uuid;
+
+use self::sent::Sent;
+pub(crate) use self::snapshot::LogSnapshot;
+use self::unsent::Unsent;
+use super::upload::Uploader;
+use crate::logs::Partitions;
+use crate::logs::hosted::Key;
+
+/// The time after which the unfinished partitions are behind. The backup coordinator waits longer, so that it hears of the others.
+const WRITE_LIMIT: Duration = Duration::from_secs(240);
+
+/// The number of partitions from which their plan takes too long for a network thread.
+const LONG_PLAN: usize = 1_000;
+
+/// The incremental segments that this process has written for the current incremental series.
+#[derive(Debug, Default)]
+pub(crate) struct IncrementalSegments {
+    series: Uuid,
+    names: Vec<IncrementalSegmentName>,
+    /// The slice sequence of the partitions that had records after their remote segments in the last snapshot.
+    sent: BTreeMap<Key, Sent>,
+}
+
+impl IncrementalSegments {
+    /// Writes the batches of these snapshots that the incremental series lacks. Returns the partitions that the store then has completely, and all incremental segments
+    /// of the incremental series. It is safe to cancel: the objects that were written still count.
+    pub(crate) async fn write(
+        &mut self,
+        partitions: &Arc<Partitions>,
+        series: Uuid,
+        snapshots: Vec<LogSnapshot>,
+    ) -> (Vec<LogBackup>, Vec<IncrementalSegmentName>) {
+        if self.series != series {
+            *self = Self { series, ..Self::default() };
+        }
+        let (workers, is_long) =
+            (&partitions.services.platform.workers, snapshots.len() >= LONG_PLAN);
+        let (mut logs, unsent) =
+            workers.block_in_place_if(is_long, || self.plan(partitions, snapshots));
+        if let Some(uploader) = Uploader::of(partitions).filter(|_| !unsent.is_empty()) {
+            let written = Box::pin(timeout(WRITE_LIMIT, writer::run(&uploader, self, unsent)));
+            tokio::select! {
+                biased;
+                () = uploader.await_outage() => {}
+                _ = written => {}
+            }
+        }
+        logs.retain(|log| self.sent.get(&log.partition).is_none_or(|sent| sent.end >= log.end));
+        (logs, self.names.clone())
+    }
+
+    /// Gives each partition its slice sequence, and forgets all others. Returns the partitions, and the batches that their slice sequence lack.
+    fn plan(
+        &mut self,
+        partitions: &Partitions,
+        snapshots: Vec<LogSnapshot>,
+    ) -> (Vec<LogBackup>, Vec<Unsent>) {
+        let (series, services) = (self.series, &partitions.services);
+        let mut earlier = std::mem::take(&mut self.sent);
+        let (mut logs, mut unsent) = (Vec::with_capacity(snapshots.len()), Vec::new());
+        for LogSnapshot { mut log, incremental_segment, last_stable, .. } in snapshots {
+            if let Some((hosted, excerpt)) = incremental_segment {
+                let (origin, start) =
+                    ((log.leader_epoch, excerpt.truncations()), log.incremental_start);
+                let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));
+                let begin = || Sent::new(services.platform.random.seed(), origin, start);
+                let sent = sent.unwrap_or_else(begin);
+                log.slice_sequence =
+                    Some(SliceSequence { series, node: services.node_id, number: sent.number });
+                if sent.end < log.end {
+                    unsent.push(Unsent::new(
+                        hosted,
+                        excerpt,
+                        sent.number,
+                        sent.end..log.end,
+                        last_stable,
+                    ));
+                }
+                self.sent.insert(log.partition, sent);
+            }
+            logs.push(log);
+        }
+        (logs, unsent)
+    }
+
+    /// Notes that the store has an incremental segment.
+    fn add(&mut self, name: IncrementalSegmentName, directory: &IncrementalSegmentDirectory) {
+        self.names.push(name);
+        for slice in &directory.0 {
+            if let Some(sent) = self.sent.get_mut(&slice.partition) {
+                sent.add(slice.first..slice.end);
+            }
+        }
+    }
+}
