@@ -16,7 +16,7 @@ use bytes::{Buf, Bytes, BytesMut};
 /// The size of the length field before a frame.
 pub const SIZE_LEN: usize = 4;
 /// The space for the first read of a frame. A larger frame gets more space once this is full.
-const FIRST_ROOM: usize = 16 * 1024;
+const INITIAL_CAPACITY: usize = 16 * 1024;
 /// The maximum ratio of a frame's reserved space to the data that has arrived.
 const GROWTH: usize = 8;
 /// The size from which a frame gets no spare capacity.
@@ -60,19 +60,19 @@ pub struct FrameDecoder {
     limits: FrameLimits,
     buffer: BytesMut,
     /// The space for the first read of a frame, in bytes.
-    first_room: usize,
+    initial_capacity: usize,
 }
 
 impl FrameDecoder {
     /// Creates a decoder without allocating memory.
     pub fn new(limits: FrameLimits) -> Self {
-        Self::with_first_room(limits, FIRST_ROOM)
+        Self::with_initial_capacity(limits, INITIAL_CAPACITY)
     }
 
     /// Like [`Self::new`], with this many bytes of space for the first read of a frame.
-    pub fn with_first_room(limits: FrameLimits, first_room: usize) -> Self {
-        assert!(first_room > 0, "a read needs space");
-        Self { limits, buffer: BytesMut::new(), first_room }
+    pub fn with_initial_capacity(limits: FrameLimits, initial_capacity: usize) -> Self {
+        assert!(initial_capacity > 0, "a read needs space");
+        Self { limits, buffer: BytesMut::new(), initial_capacity }
     }
 
     /// Changes the limits from the next frame on, for example after the peer has authenticated.
@@ -85,9 +85,9 @@ impl FrameDecoder {
         let have = self.buffer.len();
         let wanted = match self.announced() {
             Some(len) => (SIZE_LEN + len).saturating_sub(have),
-            None => self.first_room,
+            None => self.initial_capacity,
         };
-        let room = wanted.clamp(1, self.first_room.max(have * (GROWTH - 1)));
+        let room = wanted.clamp(1, self.initial_capacity.max(have * (GROWTH - 1)));
         // Reclaim the memory of earlier frames early, while there is little to move.
         if !self.buffer.try_reclaim(wanted.max(room)) {
             self.reserve(room, have + wanted);
@@ -185,7 +185,7 @@ mod tests {
     fn a_huge_frame_reserves_no_more_than_its_size() {
         let stream = framed(&[vec![7; HUGE_LEN + HUGE_LEN / 8]]);
         let mut decoder = FrameDecoder::new(FrameLimits::default());
-        for piece in stream.chunks(FIRST_ROOM) {
+        for piece in stream.chunks(INITIAL_CAPACITY) {
             decoder.space().extend_from_slice(piece);
             assert!(decoder.reserved() <= stream.len());
         }
@@ -225,7 +225,7 @@ mod tests {
         decoder.feed(b"ten bytes.");
         assert_eq!(decoder.take(), Ok(None));
         decoder.space();
-        assert!(decoder.reserved() <= 2 * FIRST_ROOM, "{}", decoder.reserved());
+        assert!(decoder.reserved() <= 2 * INITIAL_CAPACITY, "{}", decoder.reserved());
         decoder.feed(&[0; 100_000]);
         decoder.space();
         assert!(decoder.reserved() <= 100_014 * 2 * GROWTH, "{}", decoder.reserved());

@@ -1,4 +1,4 @@
-//! An allowance: the part of a tenant's account that the console may use (docs/decisions/http-port.md).
+//! An allowance: the part of a tenant's memory pool that the console may use (docs/decisions/http-port.md).
 //!
 //! The console sends its own requests to the brokers as that tenant. It therefore never waits for room, which only those requests could
 //! free, and it takes no more than lasting state may, so that they can still pass.
@@ -7,23 +7,23 @@ use std::sync::Arc;
 
 use protocol::impersonation::Impersonation;
 use server::Broker;
-use server::scheduling::{Account, Charge, Tenant};
-use server::telemetry::choices::Holding;
+use server::scheduling::{MemoryPool, Reservation, Tenant};
+use server::telemetry::choices::MemoryCategory;
 
 /// A tenant that holds no more than this is served however short the budget is. The number of connections bounds the sum.
 const ASSURED_BYTES: usize = 1 << 20;
 
-/// The console's access to the account of a visitor.
+/// The console's access to the memory pool of a visitor.
 #[derive(Clone, Debug)]
-pub(crate) struct Allowance(Account);
+pub(crate) struct Allowance(MemoryPool);
 
 impl Allowance {
     pub(crate) fn of(broker: &Broker, user: &Impersonation) -> Self {
         let principal = Arc::<str>::from(user.principal.as_str());
-        Self(broker.accounts().of(&Tenant::of(Some(&principal), user.address)))
+        Self(broker.memory_pools().of(&Tenant::of(Some(&principal), user.address)))
     }
 
-    pub(crate) fn account(&self) -> &Account {
+    pub(crate) fn memory_pool(&self) -> &MemoryPool {
         &self.0
     }
 
@@ -32,42 +32,42 @@ impl Allowance {
     }
 
     /// Charges memory that cannot be refused any more.
-    pub(crate) fn charge(&self, bytes: usize) -> Charge {
-        self.0.charge(Holding::Console, bytes)
+    pub(crate) fn reserve(&self, bytes: usize) -> Reservation {
+        self.0.reserve(MemoryCategory::Console, bytes)
     }
 
     /// Charges memory, unless the tenant holds too much already.
-    pub(crate) fn try_charge(&self, bytes: usize) -> Option<Charge> {
-        (self.held() <= ASSURED_BYTES || self.has_room(bytes)).then(|| self.charge(bytes))
+    pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
+        (self.held() <= ASSURED_BYTES || self.has_headroom(bytes)).then(|| self.reserve(bytes))
     }
 
-    /// Changes the size of a charge before its memory is allocated. Returns false, and changes nothing, if the tenant has no room.
-    pub(crate) fn try_resize(&self, charge: &mut Charge, bytes: usize) -> bool {
-        let more = bytes.saturating_sub(charge.bytes());
-        let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_room(more);
+    /// Changes the size of a reservation before its memory is allocated. Returns false, and changes nothing, if the tenant has no room.
+    pub(crate) fn try_resize(&self, reservation: &mut Reservation, bytes: usize) -> bool {
+        let more = bytes.saturating_sub(reservation.bytes());
+        let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_headroom(more);
         if fits {
-            charge.resize(bytes);
+            reservation.resize(bytes);
         }
         fits
     }
 
     /// Charges the memory of a step that holds a turn, and that never waits for the visitor. It counts like a request, and the number
     /// of turns bounds the sum.
-    pub(crate) fn charge_step(&self, bytes: usize) -> Charge {
-        self.0.charge(Holding::Requests, bytes)
+    pub(crate) fn charge_step(&self, bytes: usize) -> Reservation {
+        self.0.reserve(MemoryCategory::Requests, bytes)
     }
 
     /// Returns whether this many more bytes are within the tenant's share of the budget.
-    pub(crate) fn has_room(&self, more: usize) -> bool {
+    pub(crate) fn has_headroom(&self, more: usize) -> bool {
         self.0.can_keep(self.held().saturating_add(more))
     }
 
-    /// Returns whether the tenant must give up a stream, because its share has shrunk far below its holdings.
+    /// Returns whether the tenant must give up a stream, because its share has shrunk far below its memory usage.
     pub(crate) fn is_exceeded(&self) -> bool {
         self.held() > 2 * ASSURED_BYTES && !self.0.can_keep(self.held() / 2)
     }
 
     fn held(&self) -> usize {
-        self.0.held(Holding::Console)
+        self.0.held(MemoryCategory::Console)
     }
 }

@@ -100,7 +100,7 @@ impl Decoder {
         let registered = registered(inquiry, user, &records).await;
         let payer = user.clone();
         let decode = move || {
-            let _charge =
+            let _reservation =
                 payer.charge_step(COPIES * records.iter().map(search::size).sum::<usize>());
             let deadline = Instant::now() + DECODE_TIME;
             let mut shown = Vec::new();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::consumer::Record;
 use schemas::{Decoder, Registry};
-use server::scheduling::{Charge, TenantLimiter};
+use server::scheduling::{Reservation, TenantLimiter};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
@@ -21,7 +21,7 @@ static LOOKING_UP: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// The schemas so far. The windows of a search and its rows share them.
 #[derive(Clone, Debug)]
-pub(crate) struct SchemaCache(Arc<Mutex<(Decoder, Option<Charge>)>>);
+pub(crate) struct SchemaCache(Arc<Mutex<(Decoder, Option<Reservation>)>>);
 
 impl SchemaCache {
     pub(crate) fn new(registry: Registry) -> Self {
@@ -37,15 +37,15 @@ impl SchemaCache {
         wait: Duration,
     ) -> Option<Decoder> {
         let prepare = async {
-            let (decoder, charge) = &mut *self.0.lock().await;
+            let (decoder, reservation) = &mut *self.0.lock().await;
             if records.iter().any(|record| Parts::BOTH.may_be_framed(record)) {
                 let _permit = LOOKING_UP.acquire(user.tenant()).await;
-                let charge = charge.get_or_insert_with(|| user.charge(0));
-                if charge.bytes() > 0 && user.is_exceeded() {
+                let reservation = reservation.get_or_insert_with(|| user.reserve(0));
+                if reservation.bytes() > 0 && user.is_exceeded() {
                     return None;
                 }
                 decoder.prepare(records).await;
-                charge.resize(decoder.memory_bytes());
+                reservation.resize(decoder.memory_bytes());
                 if decoder.failure().is_some() {
                     return None;
                 }

@@ -12,8 +12,8 @@ use client::Cluster;
 use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
 use server::Broker;
-use server::scheduling::Charge;
-use server::telemetry::choices::Holding;
+use server::scheduling::Reservation;
+use server::telemetry::choices::MemoryCategory;
 
 use super::allowance::Allowance;
 
@@ -22,7 +22,7 @@ pub(crate) const CLIENT_ID: &str = "sapwood-console";
 /// Limits the file descriptors of idle sessions; a user without one connects again. A session has at most
 /// two connections to each broker, and a third one to this broker.
 const SESSIONS_MAX: usize = 16;
-/// The charge for the buffers and the metadata of a session.
+/// The reservation for the buffers and the metadata of a session.
 const SESSION_BYTES: usize = 256 << 10;
 /// The time for which a session is reused.
 const LIFETIME: Duration = Duration::from_secs(60);
@@ -41,25 +41,26 @@ pub(crate) struct Sessions(Mutex<VecDeque<Session>>);
 struct Session {
     user: Impersonation,
     cluster: Cluster,
-    charge: Charge,
+    reservation: Reservation,
 }
 
 impl Sessions {
     /// Returns the connections with which a user reads. Pages share them, so that they need not log in to every broker again.
     pub(crate) fn for_reading(self: &Arc<Self>, broker: &Broker, user: &Impersonation) -> Cluster {
         let mut sessions = self.0.lock();
-        sessions.retain(|session| session.charge.account().can_keep(0));
+        sessions.retain(|session| session.reservation.memory_pool().can_keep(0));
         if let Some(session) = sessions.iter().find(|session| session.user == *user) {
             return session.cluster.clone();
         }
         let cluster = connect(broker, user, RETRY_TIME, CHANGE_TIME);
-        let charge =
-            Allowance::of(broker, user).account().try_keep(Holding::Sessions, SESSION_BYTES);
-        let Some(charge) = charge else { return cluster };
+        let reservation = Allowance::of(broker, user)
+            .memory_pool()
+            .try_keep(MemoryCategory::Sessions, SESSION_BYTES);
+        let Some(reservation) = reservation else { return cluster };
         if sessions.len() == SESSIONS_MAX {
             sessions.pop_front();
         }
-        sessions.push_back(Session { user: user.clone(), cluster: cluster.clone(), charge });
+        sessions.push_back(Session { user: user.clone(), cluster: cluster.clone(), reservation });
         tokio::spawn(expire(Arc::downgrade(self), user.clone()));
         cluster
     }

@@ -88,7 +88,7 @@ impl Site {
             .timer(TokioTimer::new())
             .header_read_timeout(self.limits.head_wait)
             .max_buf_size(self.limits.buffer_bytes)
-            // Otherwise hyper may copy a response, and so release its charge before it is sent.
+            // Otherwise hyper may copy a response, and so release its reservation before it is sent.
             .writev(true)
             .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
         spawn_until_stopped(self.stopping.clone(), async move {

@@ -11,7 +11,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use client::moment::Moment;
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
-use server::scheduling::Charge;
+use server::scheduling::Reservation;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -19,7 +19,7 @@ use super::allowance::Allowance;
 
 /// The time for which a result waits for its browser to follow the redirect.
 const RESULT_LIFETIME: Duration = Duration::from_secs(60);
-/// The charge for a result, besides its texts.
+/// The reservation for a result, besides its texts.
 const RESULT_BYTES: usize = 4 << 10;
 /// The length to which a message is cut if its tenant has no room.
 const BRIEF_CHARS: usize = 500;
@@ -38,7 +38,7 @@ struct StoredResult {
     /// The principal that may see it.
     principal: String,
     outcome: Outcome,
-    _charge: Charge,
+    _reservation: Reservation,
     /// Dropping this ends the task that would remove the result.
     _expiry: oneshot::Sender<()>,
 }
@@ -71,13 +71,14 @@ impl Submissions {
         user: &Allowance,
         outcome: Outcome,
     ) {
-        let outcome = if user.has_room(outcome.bytes()) { outcome } else { outcome.into_brief() };
+        let outcome =
+            if user.has_headroom(outcome.bytes()) { outcome } else { outcome.into_brief() };
         let (expiry, taken) = oneshot::channel();
-        let charge = user.charge(outcome.bytes());
+        let reservation = user.reserve(outcome.bytes());
         let result = StoredResult {
             principal: principal.to_owned(),
             outcome,
-            _charge: charge,
+            _reservation: reservation,
             _expiry: expiry,
         };
         self.results.lock().insert(id.to_owned(), result);

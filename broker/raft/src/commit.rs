@@ -51,8 +51,8 @@ pub(crate) async fn commit(
     if proposal.entries.is_empty() {
         return confirm(raft).await;
     }
-    let room = writer.room(proposal.bytes() + headroom).await;
-    if !proposal.fits(LogSpace { room, headroom }) {
+    let free_bytes = writer.preallocate(proposal.bytes() + headroom).await;
+    if !proposal.fits(LogSpace { free_bytes, headroom }) {
         return Outcome::NoSpace;
     }
     for records in proposal.entries {

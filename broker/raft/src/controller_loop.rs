@@ -328,7 +328,7 @@ impl ControllerLoop {
             return;
         };
         let headroom = self.parts.headroom;
-        let space = LogSpace { room: self.parts.writer.room_known(), headroom };
+        let space = LogSpace { free_bytes: self.parts.writer.known_free_bytes(), headroom };
         let began = self.deps.platform.clock.now();
         let proposal = controller.propose(began, space);
         controller.was_busy(began.instant, self.deps.platform.clock.instant());

@@ -46,8 +46,8 @@ pub(crate) enum Done {
 #[derive(Clone, Debug)]
 pub(crate) struct Writer {
     tasks: mpsc::UnboundedSender<Task>,
-    /// The last result of [`Journal::room`].
-    room: Arc<AtomicU64>,
+    /// The last result of [`Journal::free_bytes`].
+    free_bytes: Arc<AtomicU64>,
     synced: Synced,
 }
 
@@ -58,7 +58,7 @@ type Synced = Arc<Mutex<Option<DurableState>>>;
 pub(crate) struct WriterTask {
     journal: Journal,
     tasks: mpsc::UnboundedReceiver<Task>,
-    room: Arc<AtomicU64>,
+    free_bytes: Arc<AtomicU64>,
     synced: Synced,
     workers: Workers,
 }
@@ -67,10 +67,14 @@ impl Writer {
     /// Creates a writer for this journal. Nothing is written until the task runs.
     pub(crate) fn new(journal: Journal, workers: Workers) -> (Self, WriterTask) {
         let (sender, tasks) = mpsc::unbounded_channel();
-        let room = Arc::new(AtomicU64::new(journal.room()));
+        let free_bytes = Arc::new(AtomicU64::new(journal.preallocate()));
         let synced = Arc::new(Mutex::new(journal.state()));
-        let writer = Self { tasks: sender, room: Arc::clone(&room), synced: Arc::clone(&synced) };
-        (writer, WriterTask { journal, tasks, room, synced, workers })
+        let writer = Self {
+            tasks: sender,
+            free_bytes: Arc::clone(&free_bytes),
+            synced: Arc::clone(&synced),
+        };
+        (writer, WriterTask { journal, tasks, free_bytes, synced, workers })
     }
 
     /// Queues records. If the writer has ended, reports an error to `done`.
@@ -101,18 +105,18 @@ impl Writer {
     }
 
     /// Returns the number of allocated but unused bytes in the log after the last write.
-    pub(crate) fn room_known(&self) -> u64 {
-        self.room.load(Ordering::Relaxed)
+    pub(crate) fn known_free_bytes(&self) -> u64 {
+        self.free_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns the number of allocated but unused bytes in the log. Allocates more if there are fewer than `wanted`.
-    pub(crate) async fn room(&self, wanted: u64) -> u64 {
-        if self.room_known() < wanted {
+    pub(crate) async fn preallocate(&self, wanted: u64) -> u64 {
+        if self.known_free_bytes() < wanted {
             let (reply, done) = oneshot::channel();
             let _ = self.tasks.send(Task::Reserve(wanted, reply));
             let _ = done.await;
         }
-        self.room_known()
+        self.known_free_bytes()
     }
 
     /// Waits until the disk has responded to a write. Returns false if the writer has ended.
@@ -144,7 +148,7 @@ struct Round {
 impl WriterTask {
     /// Writes until it is told to stop, or all handles are dropped.
     pub(crate) async fn run(self) {
-        let Self { mut journal, mut tasks, room, synced, workers } = self;
+        let Self { mut journal, mut tasks, free_bytes, synced, workers } = self;
         while let Some(first) = tasks.recv().await {
             let mut round = Round::default();
             round.add(first);
@@ -152,7 +156,9 @@ impl WriterTask {
                 round.add(next);
             }
             let closed = std::mem::take(&mut round.closed);
-            let Some(left) = round.write(journal, &room, &synced, &workers).await else { return };
+            let Some(left) = round.write(journal, &free_bytes, &synced, &workers).await else {
+                return;
+            };
             journal = left;
             if !closed.is_empty() {
                 // Close the file before the directory is opened again.
@@ -187,7 +193,7 @@ impl Round {
     async fn write(
         self,
         mut journal: Journal,
-        room: &AtomicU64,
+        free_bytes: &AtomicU64,
         synced: &Synced,
         workers: &Workers,
     ) -> Option<Journal> {
@@ -199,7 +205,9 @@ impl Round {
         if let Err(error) = &outcome {
             tracing::error!(%error, "cannot write the metadata log; it accepts no more writes");
         }
-        journal.iter().for_each(|journal| room.store(journal.room(), Ordering::Relaxed));
+        journal
+            .iter()
+            .for_each(|journal| free_bytes.store(journal.preallocate(), Ordering::Relaxed));
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
             // Must precede the replies: other nodes must never learn of a state that is ahead of `synced`.
             *synced.lock() = journal.state();

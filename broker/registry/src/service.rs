@@ -22,9 +22,9 @@ use parking_lot::Mutex;
 use protocol::acl::Operation;
 use protocol::extension::{CallRegistry, RegistryReply};
 use server::Broker;
-use server::scheduling::{Account, Tenant, TenantLimiter, WorkQueue};
+use server::scheduling::{MemoryPool, Tenant, TenantLimiter, WorkQueue};
 use server::schemas::{Caller, SchemaLogError, SchemaService};
-use server::telemetry::choices::Holding;
+use server::telemetry::choices::MemoryCategory;
 use tokio::time::{Instant, sleep};
 
 use crate::api::{Answer, Checks, Context, Cost, Request, Rights, Unchecked, error_reply};
@@ -101,22 +101,22 @@ impl SchemaService for Service {
         call: CallRegistry,
     ) -> BoxFuture<'static, RegistryReply> {
         Box::pin(async move {
-            let account = broker.accounts().of(&caller.tenant);
+            let memory_pool = broker.memory_pools().of(&caller.tenant);
             let bytes = BODY_COPIES * call.body.len();
-            if !has_room(&account, bytes) {
+            if !has_headroom(&memory_pool, bytes) {
                 return error_reply(42901, TOO_MUCH);
             }
-            let mut charge = account.charge(Holding::Schemas, bytes);
+            let mut reservation = memory_pool.reserve(MemoryCategory::Schemas, bytes);
             let reply = match Request::parse(&call) {
                 Ok(request) => self.serve(&Job::new(broker, caller, request)).await,
                 Err(reply) => reply,
             };
             // Other methods may have made a change, and their replies are not much larger than their requests.
-            if call.method == "GET" && !has_room(&account, reply.body.len()) {
+            if call.method == "GET" && !has_headroom(&memory_pool, reply.body.len()) {
                 return error_reply(42901, TOO_MUCH);
             }
-            charge.resize(reply.body.len());
-            RegistryReply { body: charge.attach(reply.body), ..reply }
+            reservation.resize(reply.body.len());
+            RegistryReply { body: reservation.attach(reply.body), ..reply }
         })
     }
 }
@@ -237,9 +237,9 @@ impl Service {
     }
 }
 
-fn has_room(account: &Account, bytes: usize) -> bool {
-    let held = account.held(Holding::Schemas);
-    held <= ASSURED_BYTES || account.can_keep(held + bytes)
+fn has_headroom(memory_pool: &MemoryPool, bytes: usize) -> bool {
+    let held = memory_pool.held(MemoryCategory::Schemas);
+    held <= ASSURED_BYTES || memory_pool.can_keep(held + bytes)
 }
 
 impl Job {

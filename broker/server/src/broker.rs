@@ -29,7 +29,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{Accounts, FairScheduler, StoredState};
+use crate::scheduling::{FairScheduler, MemoryPools, StoredState};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
@@ -47,11 +47,11 @@ pub struct Broker {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) platform: Platform,
 
-    pub(crate) accounts: Arc<Accounts>,
-    /// Decides whether these accounts have room for groups, transactions and producers.
+    pub(crate) memory_pools: Arc<MemoryPools>,
+    /// Decides whether these memory pools have room for groups, transactions and producers.
     pub(crate) stored_state: Arc<StoredState>,
     /// The memory for the requests of other nodes, which clients cannot use up.
-    pub(crate) reserve: Arc<Accounts>,
+    pub(crate) reserve: Arc<MemoryPools>,
     /// The connections of clients, once their listeners are open.
     pub(crate) connections: OnceLock<Arc<ConnectionCounts>>,
     pub(crate) scheduler: Arc<FairScheduler>,
@@ -120,10 +120,10 @@ impl Broker {
         let (settings, problems) = self.settings().with_dynamic(all, own);
         let budget = settings.broker().network.client_memory(self.platform.memory_bytes);
         self.settings.store(Arc::new(settings));
-        if budget != self.accounts.budget() {
+        if budget != self.memory_pools.budget() {
             self.set_budgets(budget);
         }
-        self.accounts.refusals().clear();
+        self.memory_pools.refusals().clear();
         problems
     }
 
@@ -137,13 +137,13 @@ impl Broker {
                 "client.memory.max.bytes exceeds a third of the memory, so clients can make the broker run out of it; lower it, or remove it"
             );
         }
-        self.accounts.set_budget(budget);
+        self.memory_pools.set_budget(budget);
         self.reserve.set_budget(RESERVE_BYTES_MIN.max(budget / 2));
     }
 
     /// Returns the limits that have recently refused a client, and those that soon will.
     pub(crate) fn limit_usage(&self) -> Vec<LimitUsage> {
-        let refused = self.accounts.refusals().recent();
+        let refused = self.memory_pools.refusals().recent();
         let mut near = self.stored_state.near_limit();
         if let Some(connections) = self.connections.get() {
             near.extend(connections.near_limit());
@@ -195,9 +195,9 @@ impl Broker {
         &self.controller
     }
 
-    /// Returns the memory budget, and the accounts of the tenants.
-    pub fn accounts(&self) -> &Arc<Accounts> {
-        &self.accounts
+    /// Returns the memory budget, and the memory pools of the tenants.
+    pub fn memory_pools(&self) -> &Arc<MemoryPools> {
+        &self.memory_pools
     }
 
     /// Returns the scheduler in which the connections of all clients take turns.

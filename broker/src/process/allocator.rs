@@ -1,7 +1,7 @@
 //! Returns freed memory to the system while memory is scarce.
 //!
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a flood of large requests, that is more
-//! than the accounts hold, and a small container has no room for it (docs/decisions/accounts.md).
+//! than the accounts hold, and a small container has no room for it (docs/decisions/memory-pools.md).
 
 use std::ffi::c_int;
 use std::fs::File;

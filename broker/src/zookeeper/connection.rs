@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::frame::{FrameDecoder, FrameError, FrameLimits, SIZE_LEN};
 use protocol::zookeeper::{Handshake, Malformed, Request};
-use server::scheduling::{Charge, Tenant};
-use server::telemetry::choices::Holding;
+use server::scheduling::{Reservation, Tenant};
+use server::telemetry::choices::MemoryCategory;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -34,17 +34,17 @@ struct Socket {
     frames: FrameDecoder,
     watch_bytes: usize,
     /// Covers the received bytes, the unsent ones and the watches.
-    charge: Charge,
+    reservation: Reservation,
 }
 
 /// Serves a connection until it ends. Its session lives on until it is closed or expires.
 pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Peer>) {
     // If this fails, responses are merely delayed.
     let _ = stream.set_nodelay(true);
-    let account = service.broker.accounts().of(&Tenant::Address(peer.address));
-    let charge = account.charge(Holding::Sessions, 0);
+    let memory_pool = service.broker.memory_pools().of(&Tenant::Address(peer.address));
+    let reservation = memory_pool.reserve(MemoryCategory::Sessions, 0);
     let mut socket =
-        Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS), watch_bytes: 0, charge };
+        Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS), watch_bytes: 0, reservation };
     if let Err(Closed(Some(why))) = Box::pin(converse(&mut socket, &service, &peer)).await {
         service.report(peer.address, &why);
     }
@@ -90,7 +90,7 @@ async fn serve_session(
                 continue;
             }
         };
-        peer.charge(frame.len());
+        peer.reserve(frame.len());
         peer.admit().await;
         let (xid, request) = Request::decode(&frame)?;
         let is_last = request == Request::Close;
@@ -128,10 +128,10 @@ impl Socket {
         if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
     }
 
-    /// Updates the charge. A large connection ends if its address holds too much; its client then reconnects and resumes its session.
+    /// Updates the reservation. A large connection ends if its address holds too much; its client then reconnects and resumes its session.
     fn hold(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
-        self.charge.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
-        if self.charge.bytes() <= ASSURED_BYTES || self.charge.account().can_keep(0) {
+        self.reservation.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
+        if self.reservation.bytes() <= ASSURED_BYTES || self.reservation.memory_pool().can_keep(0) {
             return Ok(());
         }
         Err(Closed(Some("the address exceeds its share of client.memory.max.bytes".into())))

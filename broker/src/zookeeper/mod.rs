@@ -9,13 +9,13 @@
 //! The rules are in [`crate::zookeeper::tree`]. docs/decisions/zookeeper-service.md explains the design.
 
 mod admin;
-mod charges;
 mod connection;
 mod handler;
 mod log;
 mod offsets;
 mod peer;
 mod port;
+mod reservations;
 mod service;
 mod state;
 mod tree;

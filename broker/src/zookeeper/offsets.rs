@@ -41,7 +41,7 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         }
         fetched => fetched.map_err(failure)?,
     };
-    peer.charge(OFFSET_BYTES * fetched.len());
+    peer.reserve(OFFSET_BYTES * fetched.len());
     let offsets: BTreeMap<TopicPartition, Offset> =
         fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();
     let view = match *below {

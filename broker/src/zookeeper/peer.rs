@@ -20,7 +20,7 @@ use super::service::client_options;
 const REQUEST_COST: Duration = Duration::from_micros(200);
 /// The time that each byte is charged, which allows 5 MB a second.
 const BYTE_COST: Duration = Duration::from_nanos(200);
-/// The charges that a peer may run up before it has to wait.
+/// The reservations that a peer may run up before it has to wait.
 const BURST: Duration = Duration::from_secs(1);
 
 /// The permissions and limits that the ZooKeeper clients at one address share.
@@ -32,7 +32,7 @@ pub(super) struct Peer {
     /// Like `admin`, for changes of the metadata. It only connects to this broker, which responds once it has applied a change, so
     /// that a client reads its own writes.
     pub(super) local_admin: Admin,
-    /// The time at which all charges are paid.
+    /// The time at which all reservations are paid.
     paid_at: Mutex<Instant>,
 }
 
@@ -53,7 +53,7 @@ impl Peer {
     }
 
     /// Charges the peer for reading or writing this many bytes.
-    pub(super) fn charge(&self, bytes: usize) {
+    pub(super) fn reserve(&self, bytes: usize) {
         self.add(BYTE_COST.saturating_mul(u32::try_from(bytes).unwrap_or(u32::MAX)));
     }
 

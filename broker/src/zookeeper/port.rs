@@ -14,7 +14,7 @@ use tracing::info;
 
 use super::peer::Peer;
 use super::service::Service;
-use super::{charges, connection, log};
+use super::{connection, log, reservations};
 
 /// A port that is bound but not served yet.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl Port {
                 () = Box::pin(log::protect(&service)) => {}
                 () = Box::pin(log::expire_sessions(&service)) => {}
                 () = Box::pin(log::shorten(&service)) => {}
-                () = charges::follow(&service) => {}
+                () = reservations::follow(&service) => {}
                 () = follow_metadata(&service) => {}
                 _ = stopping.changed() => {}
             }

@@ -197,10 +197,10 @@ pub fn merge_topics(all: impl IntoIterator<Item = TopicActivity>) -> Vec<TopicAc
 
 fn add(mut one: ClientActivity, other: ClientActivity) -> ClientActivity {
     one.topics.extend(other.topics);
-    for (purpose, bytes) in other.holdings {
-        match one.holdings.iter_mut().find(|(known, _)| *known == purpose) {
+    for (purpose, bytes) in other.memory_usage {
+        match one.memory_usage.iter_mut().find(|(known, _)| *known == purpose) {
             Some((_, sum)) => *sum = sum.saturating_add(bytes),
-            None => one.holdings.push((purpose, bytes)),
+            None => one.memory_usage.push((purpose, bytes)),
         }
     }
     ClientActivity {

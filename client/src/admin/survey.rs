@@ -45,7 +45,8 @@ impl Survey {
                 replicas.clone_from(&moving.replicas);
                 replicas.retain(|id| !moving.removing.contains(id));
                 for broker in brokers.iter_mut().filter(|one| moving.adding.contains(&one.id)) {
-                    broker.room = broker.room.map(|room| room.saturating_sub(bytes));
+                    broker.headroom =
+                        broker.headroom.map(|headroom| headroom.saturating_sub(bytes));
                 }
             }
             let traffic = rates.get(id).copied().unwrap_or_default();
@@ -95,15 +96,15 @@ impl SurveyedBroker {
     /// Returns its state and its room for new replicas.
     pub fn broker(&self, id: NodeId) -> Broker {
         let open = self.dirs.iter().filter(|dir| !dir.is_cordoned);
-        let room = open.map(|dir| self.room(dir)).sum();
-        let state = match room {
+        let headroom = open.map(|dir| self.headroom(dir)).sum();
+        let state = match headroom {
             // Metadata responses still list a broker that has just failed.
             _ if self.dirs.is_empty() => State::Down,
             _ if self.is_cordoned() => State::Cordoned,
             Some(0) => State::Full,
             _ => State::Open,
         };
-        Broker { id, rack: self.rack.clone(), state, room }
+        Broker { id, rack: self.rack.clone(), state, headroom }
     }
 
     /// Returns whether one of its replicas is moving between its log directories.
@@ -139,12 +140,12 @@ impl SurveyedBroker {
         let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
         let replicas =
             here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
-        let (capacity, room) =
-            (dir.total_bytes.unwrap_or(0).unsigned_abs(), self.room(dir).unwrap_or(0));
-        Disk { path: dir.path.clone(), capacity, room, replicas: replicas.collect() }
+        let (capacity, headroom) =
+            (dir.total_bytes.unwrap_or(0).unsigned_abs(), self.headroom(dir).unwrap_or(0));
+        Disk { path: dir.path.clone(), capacity, headroom, replicas: replicas.collect() }
     }
 
-    fn room(&self, dir: &LogDir) -> Option<u64> {
+    fn headroom(&self, dir: &LogDir) -> Option<u64> {
         Some(dir.usable_bytes?.unsigned_abs().saturating_sub(self.reserve))
     }
 }

@@ -85,14 +85,14 @@ fn remedy(limit: Limit, usage: &LimitUsage) -> String {
         "If the brokers have the memory, raise the limit with {}.",
         raise("client.memory.max.bytes")
     );
-    let holdings = "`sapwood client list --all -o wide` shows what each client holds.";
+    let memory_usage = "`sapwood client list --all -o wide` shows what each client holds.";
     let clients = "`sapwood client list --all` shows the clients.";
     match limit {
         Limit::StoredState => format!(
             "{raise_memory} Otherwise, reuse ids, and delete the groups that `sapwood group list` \
             shows as empty and that nobody needs."
         ),
-        Limit::Sessions | Limit::Requests => format!("{raise_memory} {holdings}"),
+        Limit::Sessions | Limit::Requests => format!("{raise_memory} {memory_usage}"),
         Limit::Connections => format!(
             "If the brokers have the memory, raise the limit with {}, and set max.connections.per.ip, \
             so that one address cannot take all. {clients}",

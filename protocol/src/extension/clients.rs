@@ -37,7 +37,7 @@ messages! {
         /// The last error in a response to it.
         last_error: Option<ClientError>,
         /// The memory that its tenant holds, in bytes for each purpose, such as `responses`. All clients of a tenant show the same.
-        holdings: Vec<(String, i64)>,
+        memory_usage: Vec<(String, i64)>,
     }
 
     /// The traffic between a client and a topic.
@@ -107,7 +107,7 @@ impl ClientActivity {
 
     /// Returns the memory that its tenant holds, in bytes.
     pub fn held_bytes(&self) -> i64 {
-        self.holdings.iter().fold(0, |sum: i64, (_, bytes)| sum.saturating_add(*bytes))
+        self.memory_usage.iter().fold(0, |sum: i64, (_, bytes)| sum.saturating_add(*bytes))
     }
 
     /// Returns the rates of bytes that it writes and reads, in all topics.

@@ -15,7 +15,7 @@ pub struct Disk {
     /// The size of its file system.
     pub capacity: u64,
     /// The number of bytes that it can still store.
-    pub room: u64,
+    pub headroom: u64,
     /// Its replicas, with their sizes.
     pub replicas: Vec<(TopicPartition, u64)>,
 }
@@ -53,7 +53,7 @@ struct Level {
     excess: i128,
     tolerance: i128,
     /// Outgoing replicas are not added, since they are deleted only after their move.
-    room: u64,
+    headroom: u64,
 }
 
 /// Plans the moves that level the disks, largest replica first.
@@ -69,7 +69,7 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
             let Some(to) = target(&levels, *at, *bytes, may_overshoot) else { continue };
             levels[*at].excess -= i128::from(*bytes);
             levels[to].excess += i128::from(*bytes);
-            levels[to].room -= bytes;
+            levels[to].headroom -= bytes;
             (*at, has_changed) = (to, true);
         }
         has_changed
@@ -91,16 +91,17 @@ pub fn drain_disks(leaving: &[Disk], others: &[Disk]) -> Result<Vec<DiskMove>, T
     let mut replicas: Vec<_> =
         leaving.iter().flat_map(|disk| disk.replicas.iter().map(move |one| (one, disk))).collect();
     replicas.sort_by_key(|((_, bytes), _)| Reverse(*bytes));
-    let mut targets: Vec<_> = others.iter().map(|disk| (disk, disk.bytes(), disk.room)).collect();
+    let mut targets: Vec<_> =
+        others.iter().map(|disk| (disk, disk.bytes(), disk.headroom)).collect();
     let moves = replicas.into_iter().map(|((partition, bytes), from)| {
         // An empty replica counts as one byte, so that such replicas are spread too.
         let size = (*bytes).max(1);
-        let with_room = targets.iter_mut().filter(|(.., room)| *room >= size);
-        let emptiest = with_room.min_by_key(|(disk, used, _)| {
+        let with_headroom = targets.iter_mut().filter(|(.., headroom)| *headroom >= size);
+        let emptiest = with_headroom.min_by_key(|(disk, used, _)| {
             (u128::from(used + size) << 64) / u128::from(disk.capacity.max(1))
         });
-        let (to, used, room) = emptiest.ok_or_else(|| partition.clone())?;
-        (*used, *room) = (*used + size, *room - size);
+        let (to, used, headroom) = emptiest.ok_or_else(|| partition.clone())?;
+        (*used, *headroom) = (*used + size, *headroom - size);
         Ok(DiskMove {
             partition: partition.clone(),
             bytes: *bytes,
@@ -117,15 +118,15 @@ fn levels(disks: &[Disk]) -> Vec<Level> {
     let level = |disk: &Disk| {
         let share = (u128::from(total) * u128::from(disk.capacity) / capacity.max(1)) as u64;
         let excess = i128::from(disk.bytes()) - i128::from(share);
-        Level { excess, tolerance: tolerance(share).into(), room: disk.room }
+        Level { excess, tolerance: tolerance(share).into(), headroom: disk.headroom }
     };
     disks.iter().map(level).collect()
 }
 
 /// Returns the disk to which a replica should move. With `may_overshoot`, the move may take a disk past its share.
 fn target(levels: &[Level], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
-    let with_room = levels.iter().enumerate().filter(|(_, level)| level.room >= bytes);
-    let (to, low) = with_room.min_by_key(|(_, level)| level.excess)?;
+    let with_headroom = levels.iter().enumerate().filter(|(_, level)| level.headroom >= bytes);
+    let (to, low) = with_headroom.min_by_key(|(_, level)| level.excess)?;
     let (high, bytes) = (&levels[from], i128::from(bytes));
     let is_needed = high.excess > high.tolerance || low.excess < -low.tolerance;
     // Moving a replica that is almost as large as the gap would only reverse the imbalance.

@@ -45,7 +45,7 @@ pub struct Broker {
     /// Its state.
     pub state: State,
     /// The number of bytes that it can still store, if known.
-    pub room: Option<u64>,
+    pub headroom: Option<u64>,
 }
 
 impl Broker {

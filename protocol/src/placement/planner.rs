@@ -106,7 +106,12 @@ impl Planner {
     pub fn new(brokers: Vec<Broker>, mut partitions: Vec<Partition>) -> Self {
         let mut brokers: BTreeMap<_, _> = brokers.into_iter().map(|one| (one.id, one)).collect();
         for id in partitions.iter().flat_map(|partition| partition.replicas.iter().copied()) {
-            brokers.entry(id).or_insert(Broker { id, rack: None, state: State::Down, room: None });
+            brokers.entry(id).or_insert(Broker {
+                id,
+                rack: None,
+                state: State::Down,
+                headroom: None,
+            });
         }
         let ids: Vec<NodeId> = brokers.keys().copied().collect();
         let topics: BTreeSet<TopicName> =
@@ -217,7 +222,7 @@ impl Planner {
     pub(super) fn fits(&self, index: usize, node: usize) -> bool {
         let (Node { broker, incoming, .. }, before) =
             (&self.nodes[node], &self.partitions[index].before);
-        let has_room = broker.room.is_none_or(|room| incoming + before.bytes <= room);
+        let has_room = broker.headroom.is_none_or(|headroom| incoming + before.bytes <= headroom);
         broker.state == State::Open && (has_room || before.replicas.contains(&broker.id))
     }
 

@@ -21,7 +21,7 @@ use super::{PROCESS, heap};
 
 /// The value of `client.memory.max.bytes`.
 const BUDGET: isize = 64 << 20;
-/// The memory that the broker may use beyond the budget: one request may overdraw its account, and the allocator also counts buffers of
+/// The memory that the broker may use beyond the budget: one request may overcommit its memory pool, and the allocator also counts buffers of
 /// connections and the offsets that groups have committed.
 const ALLOWANCE: isize = 64 << 20;
 /// The memory that the broker's periodic work and the growth of its buffers may add to the cost of a request.
@@ -36,7 +36,7 @@ const REQUEST_BYTES_CALM: f64 = 500_000.0;
 const PROCESSOR_MAX: f64 = 2.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
 const PUSH: Duration = Duration::from_millis(1500);
-/// The time limit for the accounts to empty. Abandoned members and sessions expire after at most two minutes.
+/// The time limit for the memory pools to empty. Abandoned members and sessions expire after at most two minutes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(180);
 /// The requests whose unread responses the short sweep tries. The sweep of all limits tries all.
 const SAMPLES: [&str; 7] = [
@@ -127,7 +127,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
 
     let tenant = Tenant::move_in(ports);
     let mut all = tenant.attacks();
-    let quiet = holdings(ports).expect("the metrics");
+    let quiet = memory_usage(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
     let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
     all.retain(|attacks| attacks.iter().any(|it| it.to_string().contains(&wanted)));
@@ -255,18 +255,18 @@ impl Sweep {
 /// that wait for room take no steps yet.
 fn await_calm(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
-        let requests = holdings(ports)?[r#"sapwood_account_bytes{holding="requests"}"#];
+        let requests = memory_usage(ports)?[r#"sapwood_memory_pool_bytes{category="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
         (requests <= REQUEST_BYTES_CALM && heap::allocations() - before < STEPS_CALM).then_some(())
     });
 }
 
-/// Waits until the accounts hold no more than they do on a quiet broker. Returns a row for each holding that stays higher.
+/// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each holding that stays higher.
 fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = vec!["| all | gone | the tenant has no room for the metrics |".to_owned()];
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
-        let mut held = holdings(ports)?;
+        let mut held = memory_usage(ports)?;
         // The client list remembers a client that has gone, and its groups, transactional ids and producers are stored.
         held.retain(|name, bytes| {
             let is_stored =
@@ -282,12 +282,12 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
 
 /// Returns the bytes of each holding. On a quiet broker, they are zero except for this request itself. The tenant asks for them, so
 /// there are none while it lacks room.
-fn holdings(ports: Ports) -> Option<BTreeMap<String, f64>> {
+fn memory_usage(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let page =
         http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));
     let page = Some(page.expect("a response")).filter(|page| page.status == 200)?;
     let samples = Samples::parse(&page.body).expect("samples");
-    let held = samples.of_metric("sapwood_account_bytes");
+    let held = samples.of_metric("sapwood_memory_pool_bytes");
     let held: BTreeMap<_, _> = held.map(|(name, bytes)| (name.to_owned(), bytes)).collect();
     assert!(!held.is_empty(), "the page has no accounts");
     Some(held)

@@ -2,8 +2,6 @@
 //! long timers. Like the default tier, it needs only Rust (docs/internals/testing.md).
 
 mod abandoned_state;
-#[cfg(target_os = "linux")]
-mod accounts;
 mod advice;
 mod bench_assessment;
 mod bench_trouble;
@@ -16,6 +14,8 @@ mod hostile;
 mod idle;
 mod log_files;
 mod many_topics;
+#[cfg(target_os = "linux")]
+mod memory_pools;
 mod metrics_limits;
 mod pipelines;
 mod planted;

@@ -7,14 +7,14 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use protocol::impersonation::Impersonation;
-use server::scheduling::Charge;
+use server::scheduling::Reservation;
 
 use super::add_security_headers;
 use super::context::PageError;
 use crate::allowance::Allowance;
 use crate::state::Console;
 
-/// The charge for a request or a stream, besides its records: its head, its queries, and its connections to the brokers.
+/// The reservation for a request or a stream, besides its records: its head, its queries, and its connections to the brokers.
 const REQUEST_BYTES: usize = 256 << 10;
 
 /// Refuses the request of a tenant that holds too much, and charges any other.
@@ -24,12 +24,12 @@ pub(crate) async fn admit(
     next: Next,
 ) -> Response {
     let visitor = console.broker().zip(request.extensions().get::<Impersonation>());
-    // A broker that is starting has no accounts, and only small pages.
+    // A broker that is starting has no memory pools, and only small pages.
     let Some(allowance) = visitor.map(|(broker, user)| Allowance::of(broker, user)) else {
         return next.run(request).await;
     };
-    let charged = match allowance.try_charge(REQUEST_BYTES) {
-        Some(charge) => charge_response(next.run(request).await, allowance, charge).await,
+    let charged = match allowance.try_reserve(REQUEST_BYTES) {
+        Some(reservation) => charge_response(next.run(request).await, allowance, reservation).await,
         None => None,
     };
     match charged {
@@ -45,11 +45,11 @@ pub(super) fn refusal() -> PageError {
     PageError(StatusCode::TOO_MANY_REQUESTS, why.into())
 }
 
-/// Makes a response hold a charge until it is sent. Returns `None` if the tenant has no room for it.
+/// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no room for it.
 async fn charge_response(
     response: Response,
     allowance: Allowance,
-    request: Charge,
+    request: Reservation,
 ) -> Option<Response> {
     if response.body().size_hint().exact().is_none() {
         return Some(response.map(|body| charge_stream(body, allowance, request)));
@@ -57,20 +57,20 @@ async fn charge_response(
     let (head, body) = response.into_parts();
     let page = to_bytes(body, usize::MAX).await.expect("the page is in memory");
     drop(request);
-    let charge = match page.len() <= REQUEST_BYTES {
-        true => allowance.charge(page.len()),
-        false => allowance.try_charge(page.len())?,
+    let reservation = match page.len() <= REQUEST_BYTES {
+        true => allowance.reserve(page.len()),
+        false => allowance.try_reserve(page.len())?,
     };
-    Some(Response::from_parts(head, Body::from(charge.attach(page))))
+    Some(Response::from_parts(head, Body::from(reservation.attach(page))))
 }
 
 /// Charges each chunk of a stream until it is sent, and the request until the stream ends.
-fn charge_stream(body: Body, allowance: Allowance, request: Charge) -> Body {
+fn charge_stream(body: Body, allowance: Allowance, request: Reservation) -> Body {
     Body::from_stream(body.into_data_stream().map(move |chunk| -> Result<Bytes, axum::Error> {
         let _held = &request;
         if allowance.is_exceeded() {
             return Err(axum::Error::new("the tenant exceeds its share of the memory"));
         }
-        chunk.map(|chunk| allowance.charge(chunk.len()).attach(chunk))
+        chunk.map(|chunk| allowance.reserve(chunk.len()).attach(chunk))
     }))
 }

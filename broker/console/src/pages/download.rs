@@ -31,7 +31,7 @@ const RECORDS: usize = 2_000;
 /// The size after which a chunk of the file ends. A page is printed only as fast as its client reads.
 const CHUNK_BYTES: usize = 128 << 10;
 /// The pause before a page is read again, if the tenant had no room for it.
-const ROOM_PAUSE: Duration = Duration::from_secs(2);
+const HEADROOM_PAUSE: Duration = Duration::from_secs(2);
 /// The number of those attempts after which the download fails.
 const ATTEMPTS_MAX: usize = 15;
 
@@ -149,10 +149,10 @@ impl Download {
             let found = scan.finish();
             if found.has_gaps {
                 return Err(io::Error::other(self.inquiry.notes().join(" ")));
-            } else if !found.lacks_room || !found.records.is_empty() {
+            } else if !found.lacks_headroom || !found.records.is_empty() {
                 return Ok(found);
             }
-            tokio::time::sleep(ROOM_PAUSE).await;
+            tokio::time::sleep(HEADROOM_PAUSE).await;
         }
         Err(io::Error::other(refusal().1))
     }

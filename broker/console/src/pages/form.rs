@@ -13,7 +13,7 @@ use client::error::Kind;
 use maud::html;
 use protocol::impersonation::Impersonation;
 use server::access::audit::{Client, Interface};
-use server::scheduling::Charge;
+use server::scheduling::Reservation;
 use tokio::time::timeout;
 
 use super::admission::refusal;
@@ -38,7 +38,7 @@ pub(super) struct Form {
     /// Sends requests as the user.
     pub(super) admin: Admin,
     context: PageContext,
-    _charge: Charge,
+    _reservation: Reservation,
 }
 
 /// A change that was made.
@@ -58,7 +58,7 @@ impl FromRequest<Console> for Form {
         let announced = body.size_hint().exact().and_then(|bytes| usize::try_from(bytes).ok());
         let bytes = announced.unwrap_or(BODY_BYTES_MAX).min(BODY_BYTES_MAX);
         // The body is copied into its fields.
-        let charge = context.allowance.try_charge(2 * bytes).ok_or_else(refusal)?;
+        let reservation = context.allowance.try_reserve(2 * bytes).ok_or_else(refusal)?;
         let body = timeout(BODY_WAIT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
         let Ok(Ok(body)) = body else {
             let why = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
@@ -79,7 +79,7 @@ impl FromRequest<Console> for Form {
             return Err(PageError(StatusCode::FORBIDDEN, why.into()));
         }
         let admin = Admin::new(sessions::for_changing(&context.broker, user));
-        Ok(Self { fields, admin, context, _charge: charge })
+        Ok(Self { fields, admin, context, _reservation: reservation })
     }
 }
 

@@ -28,11 +28,11 @@ pub(super) fn rows(
     filter: &Filter,
     user: &Allowance,
 ) -> Result<Markup, PageError> {
-    let mut charge = user.charge(0);
+    let mut reservation = user.reserve(0);
     let mut all = String::new();
     for record in records {
         let next = row(record, topic, fields, filter).into_string();
-        if !user.try_resize(&mut charge, COPIES * (all.len() + next.len())) {
+        if !user.try_resize(&mut reservation, COPIES * (all.len() + next.len())) {
             return Err(refusal());
         }
         all.push_str(&next);

@@ -123,7 +123,7 @@ impl<'a> Results<'a> {
         let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
         let mut found = search.run(inquiry, &context.allowance, stretches).await;
-        if found.lacks_room {
+        if found.lacks_headroom {
             return Err(refusal());
         }
         let records = std::mem::take(&mut found.records);
@@ -238,7 +238,7 @@ pub(super) async fn one(
     let stretch =
         Stretch { partition: partition.clone(), offsets: offset..offset.saturating_add(1) };
     let found = search.run(&inquiry, &context.allowance, vec![stretch]).await;
-    if found.lacks_room {
+    if found.lacks_headroom {
         return Err(refusal());
     }
     let mut records = decoder.decode_all(&inquiry, &context.allowance, found.records).await;

@@ -26,7 +26,7 @@ const TURN_WAIT: Duration = Duration::from_secs(2);
 const READING_TIME: Duration = Duration::from_secs(5);
 /// The size of the largest batch that the console replays from.
 const BATCH_BYTES_MAX: usize = 4 << 20;
-/// The charge for a replay: a batch of letters and one of originals, each packed and unpacked, and the jobs, as records and in batches.
+/// The reservation for a replay: a batch of letters and one of originals, each packed and unpacked, and the jobs, as records and in batches.
 const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
 /// The number of failures that a message names.
 const FAILURES_MAX: usize = 10;
@@ -82,7 +82,7 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
         let _permit = timeout(TURN_WAIT, REPLAYING.acquire(form.allowance().tenant()))
             .await
             .map_err(|_| busy())?;
-        let _charge = form.allowance().try_charge(REPLAY_BYTES).ok_or_else(busy)?;
+        let _reservation = form.allowance().try_reserve(REPLAY_BYTES).ok_or_else(busy)?;
         let mut report = Report::default();
         let result = plan.run(&form.admin, &mut report).await;
         let summary = summary(&plan, &report);

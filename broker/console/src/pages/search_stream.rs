@@ -136,7 +136,7 @@ impl Stream {
         let found = self.scan.found();
         let rows = self.changed_rows(found.records).await;
         let mut notes = self.inquiry.notes();
-        if found.lacks_room || rows.is_err() {
+        if found.lacks_headroom || rows.is_err() {
             notes.push(refusal().1);
         }
         let tally = &self.scan.tally;

@@ -15,7 +15,7 @@ use super::{numbers, paging, schema_text};
 use crate::query::ClusterQuery;
 use crate::search::PAGE_WORKERS;
 
-/// The charge for two versions, their readable texts, and the markup.
+/// The reservation for two versions, their readable texts, and the markup.
 const WORKSPACE_BYTES: usize = 8 << 20;
 
 pub(super) async fn page(
@@ -23,7 +23,7 @@ pub(super) async fn page(
     context: PageContext,
 ) -> Result<Markup, PageError> {
     let _permit = ASKING.acquire(context.allowance.tenant()).await;
-    let _charge = context.allowance.charge_step(WORKSPACE_BYTES);
+    let _reservation = context.allowance.charge_step(WORKSPACE_BYTES);
     let inquiry = context.inquire().await?;
     let registry = inquiry.registry();
     let version = |number| inquiry.ask_registry(registry.version(&subject, number));

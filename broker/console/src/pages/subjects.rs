@@ -39,13 +39,13 @@ async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup
     let part = context.fields.text("q").trim();
     let (wanted, payer) = (part.to_owned(), context.allowance.clone());
     let narrow = move || {
-        let charge =
-            payer.try_charge(subjects.iter().map(|it| size_of_val(it) + it.len()).sum())?;
+        let reservation =
+            payer.try_reserve(subjects.iter().map(|it| size_of_val(it) + it.len()).sum())?;
         subjects.retain(|subject| subject.contains(&wanted));
-        Some((subjects, charge))
+        Some((subjects, reservation))
     };
     let narrowed = PAGE_WORKERS.run(&context.allowance, narrow).await;
-    let (subjects, _charge) = narrowed.flatten().ok_or_else(refusal)?;
+    let (subjects, _reservation) = narrowed.flatten().ok_or_else(refusal)?;
     let address = format!("/schemas?q={}&page=", in_path(part));
     let (rows, links) = paging::page(&subjects, context.fields.text("page"), &address);
     Ok(html! {

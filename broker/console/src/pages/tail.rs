@@ -108,7 +108,7 @@ impl Tail {
         let rows =
             rows(&records, &topic.name, fields, &self.search.filter, &self.context.allowance);
         let mut notes = inquiry.notes();
-        if found.lacks_room || rows.is_err() {
+        if found.lacks_headroom || rows.is_err() {
             notes.push(refusal().1);
         }
         if rows.is_err() {

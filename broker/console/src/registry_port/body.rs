@@ -35,7 +35,7 @@ async fn collect(body: Body, mut reserve: impl FnMut(usize) -> bool) -> Result<B
         let chunk = chunk.map_err(|_| Refusal::IncompleteBody)?;
         size += chunk.len();
         if size <= BYTES_MAX {
-            reserve(size).then_some(()).ok_or(Refusal::NoRoom)?;
+            reserve(size).then_some(()).ok_or(Refusal::NoHeadroom)?;
             kept.extend_from_slice(&chunk);
         }
     }
@@ -48,11 +48,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_body_is_limited_by_its_size_its_tenants_room_and_the_time() {
-        let size = async |body, room| read(body, |size| size <= room).await.map(|it| it.len());
+        let size =
+            async |body, headroom| read(body, |size| size <= headroom).await.map(|it| it.len());
         let of = |bytes| Body::from(vec![0_u8; bytes]);
         assert_eq!(size(of(BYTES_MAX), usize::MAX).await, Ok(BYTES_MAX));
         assert_eq!(size(of(BYTES_MAX + 1), usize::MAX).await, Err(Refusal::TooLarge));
-        assert_eq!(size(of(11), 10).await, Err(Refusal::NoRoom));
+        assert_eq!(size(of(11), 10).await, Err(Refusal::NoHeadroom));
         let silent = Body::from_stream(futures::stream::pending::<std::io::Result<Bytes>>());
         assert_eq!(size(silent, 10).await, Err(Refusal::IncompleteBody));
     }

@@ -94,19 +94,20 @@ impl Local {
 
         let user = Impersonation { principal: principal.to_string(), address: from.address() };
         let allowance = Allowance::of(broker, &user);
-        let mut charge = allowance.charge(0);
+        let mut reservation = allowance.reserve(0);
         let is_read = request.method().is_safe();
-        let call = read_call(request, |bytes| allowance.try_resize(&mut charge, bytes)).await?;
+        let call =
+            read_call(request, |bytes| allowance.try_resize(&mut reservation, bytes)).await?;
 
         let permissions = Permissions::new(broker, || from.client(principal));
         let caller = Caller { tenant: allowance.tenant().clone(), permissions };
         let RegistryReply { status, body } = broker.call_registry(caller, call).await;
         // A change has happened by now, so its client must get the reply.
-        if is_read && !allowance.try_resize(&mut charge, body.len()) {
-            return Err(Refusal::NoRoom);
+        if is_read && !allowance.try_resize(&mut reservation, body.len()) {
+            return Err(Refusal::NoHeadroom);
         }
-        charge.resize(body.len());
-        Ok(RegistryReply { status, body: charge.attach(body) })
+        reservation.resize(body.len());
+        Ok(RegistryReply { status, body: reservation.attach(body) })
     }
 
     /// Returns the principal of a request. A login takes precedence over a certificate, as on a listener with SASL_SSL.

@@ -22,7 +22,7 @@ pub(super) enum Refusal {
     TooLarge,
     IncompleteBody,
     /// The tenant holds too much memory.
-    NoRoom,
+    NoHeadroom,
     /// The proxy has got no reply from the cluster, for this reason.
     NotForwarded(String),
 }
@@ -44,7 +44,7 @@ impl Refusal {
             Self::UnsupportedMediaType => (415, 415),
             Self::UnknownHost(_) => (421, 421),
             Self::TooLarge => (422, 42209),
-            Self::NoRoom | Self::Login(Rejection::Throttled) => (429, 429),
+            Self::NoHeadroom | Self::Login(Rejection::Throttled) => (429, 429),
             Self::NotForwarded(_) => (503, 50003),
             Self::Starting => (503, 50004),
         }
@@ -64,7 +64,7 @@ impl Refusal {
             Self::Anonymous(why) => why,
             Self::Login(Rejection::Wrong) => "The user, the password or the token is not valid",
             Self::Login(Rejection::Throttled) => LoginThrottle::TOO_MANY,
-            Self::NoRoom => {
+            Self::NoHeadroom => {
                 "Your other requests hold too much memory. Try again when they have ended"
             }
             Self::TooLarge => {

@@ -25,7 +25,7 @@ use bytes::Bytes;
 use client::consumer::Record;
 use client::filter::Filter;
 use protocol::ids::TopicPartition;
-use server::scheduling::{Charge, TenantLimiter};
+use server::scheduling::{Reservation, TenantLimiter};
 use tokio::time::timeout_at;
 
 pub(crate) use framing::Parts;
@@ -76,9 +76,9 @@ pub(crate) struct Found {
     /// True if records could not be read, or not completely. The notes of the inquiry say why.
     pub(crate) has_gaps: bool,
     /// True if records are missing because the tenant has no room for them. They are in `remaining`.
-    pub(crate) lacks_room: bool,
-    /// The charge for the records, once their scan has ended.
-    _charge: Option<Charge>,
+    pub(crate) lacks_headroom: bool,
+    /// The reservation for the records, once their scan has ended.
+    _reservation: Option<Reservation>,
 }
 
 impl Search {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use client::consumer::Record;
-use server::scheduling::Charge;
+use server::scheduling::Reservation;
 
 use super::{Search, weight};
 use crate::allowance::Allowance;
@@ -26,9 +26,9 @@ pub(super) struct Page {
     /// The size at which it is full. That much is charged from the start.
     pub(super) bytes_max: usize,
     user: Allowance,
-    charge: Charge,
+    reservation: Reservation,
     /// True if the tenant had no room for a record or a batch.
-    pub(super) lacks_room: bool,
+    pub(super) lacks_headroom: bool,
     /// The share of each stretch.
     shares: Vec<Share>,
 }
@@ -55,7 +55,7 @@ impl Page {
     pub(super) fn new(search: &Search, stretches: usize, user: &Allowance) -> Self {
         let mut bytes_max = PAGE_BYTES_MAX;
         // Its records are also decoded and rendered, and the tenant's other pages need room too.
-        while bytes_max > PAGE_BYTES_MIN && !user.has_room(4 * bytes_max) {
+        while bytes_max > PAGE_BYTES_MIN && !user.has_headroom(4 * bytes_max) {
             bytes_max /= 2;
         }
         Self {
@@ -65,14 +65,14 @@ impl Page {
             bytes: 0,
             bytes_max,
             user: user.clone(),
-            charge: user.charge(bytes_max),
-            lacks_room: false,
+            reservation: user.reserve(bytes_max),
+            lacks_headroom: false,
             shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; stretches],
         }
     }
 
     /// Returns the number of further matches of a stretch that may belong on the page.
-    pub(super) fn room_for(&self, stretch: usize) -> usize {
+    pub(super) fn headroom_for(&self, stretch: usize) -> usize {
         let share = &self.shares[stretch];
         if share.left_out.is_some() { 0 } else { self.limit.saturating_sub(share.count) }
     }
@@ -100,8 +100,8 @@ impl Page {
             self.leave_out_last();
         }
         // Only a single record can exceed the size that is charged already.
-        if !self.user.try_resize(&mut self.charge, self.bytes.max(self.bytes_max)) {
-            self.lacks_room = true;
+        if !self.user.try_resize(&mut self.reservation, self.bytes.max(self.bytes_max)) {
+            self.lacks_headroom = true;
             self.leave_out_last();
         }
     }
@@ -112,10 +112,10 @@ impl Page {
         self.shares[place.stretch].left_out = Some(record.offset.get());
     }
 
-    /// Returns the charge for its records, which must live as long as they do.
-    pub(super) fn into_charge(mut self) -> Charge {
-        self.charge.resize(self.bytes);
-        self.charge
+    /// Returns the reservation for its records, which must live as long as they do.
+    pub(super) fn into_reservation(mut self) -> Reservation {
+        self.reservation.resize(self.bytes);
+        self.reservation
     }
 
     pub(super) fn records(&self) -> Vec<Record> {

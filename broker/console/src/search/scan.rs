@@ -32,7 +32,7 @@ const GROWTH_MAX: f64 = 16.0;
 /// The number of windows that a scan reads at once.
 const CONCURRENT_MAX: usize = 4;
 /// The room that its tenant needs before a scan reads more than one window at once.
-const CONCURRENT_ROOM_BYTES: usize = 24 << 20;
+const CONCURRENT_HEADROOM_BYTES: usize = 24 << 20;
 /// The time after which a scan without a budget ends its turn.
 const TURN_TIME: Duration = Duration::from_millis(400);
 
@@ -84,7 +84,7 @@ enum Outcome {
     /// Retention has overtaken the scan, and the log now starts at this offset.
     Deleted(i64),
     /// The tenant has no room for the next batch.
-    NoRoom,
+    NoHeadroom,
     Failed(Error),
 }
 
@@ -196,34 +196,34 @@ impl Scan {
     /// Returns the page so far.
     pub(crate) fn found(&self) -> Found {
         let remaining = (0..self.cursors.len()).map(|index| self.beyond_page(index));
-        let may_add = |index| self.wants_more(index) && self.page.room_for(index) > 0;
+        let may_add = |index| self.wants_more(index) && self.page.headroom_for(index) > 0;
         Found {
             records: self.page.records(),
             remaining: remaining.filter(|stretch| stretch.count() > 0).collect(),
             scanned: self.tally.scanned,
             is_cut_short: (0..self.cursors.len()).any(may_add),
             has_gaps: self.has_gaps,
-            lacks_room: self.page.lacks_room,
-            _charge: None,
+            lacks_headroom: self.page.lacks_headroom,
+            _reservation: None,
         }
     }
 
     /// Ends the scan, and returns its page. The records are charged until that is dropped.
     pub(crate) fn finish(self) -> Found {
         let found = self.found();
-        Found { _charge: Some(self.page.into_charge()), ..found }
+        Found { _reservation: Some(self.page.into_reservation()), ..found }
     }
 
     fn may_begin(&self, running: usize) -> bool {
-        let has_room = self.reader.user.account().has_room(CONCURRENT_ROOM_BYTES);
+        let has_headroom = self.reader.user.memory_pool().has_headroom(CONCURRENT_HEADROOM_BYTES);
         // The fetches of a throttled connection would only wait for each other.
-        let running_max = if self.throttle.is_zero() && has_room { CONCURRENT_MAX } else { 1 };
+        let running_max = if self.throttle.is_zero() && has_headroom { CONCURRENT_MAX } else { 1 };
         running < running_max && (self.goal != Goal::QuickPage || self.spent_bytes < BUDGET_BYTES)
     }
 
     fn wants_more(&self, index: usize) -> bool {
         let cursor = &self.cursors[index];
-        let is_needed = self.goal == Goal::Count || self.page.room_for(index) > 0;
+        let is_needed = self.goal == Goal::Count || self.page.headroom_for(index) > 0;
         is_needed && !cursor.has_failed && cursor.rest.count() > 0
     }
 
@@ -237,7 +237,7 @@ impl Scan {
         Window::new(
             Arc::clone(&self.search),
             offsets,
-            self.page.room_for(index),
+            self.page.headroom_for(index),
             self.page.bytes_max,
             &self.reader.user,
         )
@@ -252,9 +252,9 @@ impl Scan {
                 cursor.has_failed = true;
                 Some(sentence(&error))
             }
-            Outcome::NoRoom => {
+            Outcome::NoHeadroom => {
                 cursor.has_failed = true;
-                self.page.lacks_room = true;
+                self.page.lacks_headroom = true;
                 None
             }
             Outcome::Deleted(start) => {
@@ -323,7 +323,7 @@ async fn read(reader: Arc<Reader>, of: TopicPartition, window: Window) -> Outcom
     let first = window.offsets.start;
     match Box::pin(reader.read(&of, window)).await {
         Ok(Some(window)) => Outcome::Read(Box::new(window), began.elapsed()),
-        Ok(None) => Outcome::NoRoom,
+        Ok(None) => Outcome::NoHeadroom,
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
             let start = log_start(&reader.cluster, &of).await.filter(|start| *start > first);
             start.map_or(Outcome::Failed(error), Outcome::Deleted)

@@ -18,7 +18,7 @@ use futures::future::{OptionFuture, join};
 use protocol::batch::Header;
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
 use schemas::Decoder;
-use server::scheduling::Charge;
+use server::scheduling::Reservation;
 use tokio::time::Instant;
 
 use super::page::is_overfull;
@@ -57,9 +57,9 @@ pub(super) struct Window {
     /// The offset after the last record that was looked at.
     pub(super) reached: i64,
     /// The maximum number of matches to keep.
-    room: usize,
+    headroom: usize,
     /// The maximum size of those matches.
-    room_bytes: usize,
+    headroom_bytes: usize,
     /// The matches that come first in the order of the search, sorted by offset.
     pub(super) matches: VecDeque<Record>,
     match_bytes: usize,
@@ -85,10 +85,10 @@ pub(super) struct Window {
     workspace: Workspace,
 }
 
-/// A fetch, and the charge for its buffer.
+/// A fetch, and the reservation for its buffer.
 struct Fetched {
     peek: Peek,
-    _charge: Charge,
+    _reservation: Reservation,
 }
 
 /// The counts of a search, or of a part of it.
@@ -136,15 +136,15 @@ impl Reader {
 
     /// Returns `None` if the broker has sent a large batch, for which the tenant has no room. Its size is unknown until it arrives.
     async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
-        let mut charge = self.user.charge_step(self.fetch_bytes);
+        let mut reservation = self.user.charge_step(self.fetch_bytes);
         let fetch = || Peek::fetch(&self.cluster, of, Offset(from), self.fetch_bytes as i32);
         let peek = Box::pin(self.cluster.retrying(fetch)).await?;
         let bytes = peek.fetched_bytes();
-        if bytes > BATCH_BYTES && !self.user.account().has_room(bytes) {
+        if bytes > BATCH_BYTES && !self.user.memory_pool().has_headroom(bytes) {
             return Ok(None);
         }
-        charge.resize(bytes);
-        Ok(Some(Fetched { peek, _charge: charge }))
+        reservation.resize(bytes);
+        Ok(Some(Fetched { peek, _reservation: reservation }))
     }
 
     /// Matches the records of a fetch, in as many jobs as their size after decompression requires.
@@ -188,16 +188,16 @@ impl Window {
     pub(super) fn new(
         search: Arc<Search>,
         offsets: Range<i64>,
-        room: usize,
-        room_bytes: usize,
+        headroom: usize,
+        headroom_bytes: usize,
         user: &Allowance,
     ) -> Self {
         Self {
             search,
             reached: offsets.start,
             offsets,
-            room,
-            room_bytes,
+            headroom,
+            headroom_bytes,
             matches: VecDeque::new(),
             match_bytes: 0,
             left_out: None,
@@ -321,7 +321,8 @@ impl Window {
         }
         self.match_bytes += weight(&record);
         self.matches.push_back(record);
-        while is_overfull(self.matches.len(), self.room, self.match_bytes, self.room_bytes) {
+        while is_overfull(self.matches.len(), self.headroom, self.match_bytes, self.headroom_bytes)
+        {
             let last =
                 if newest_first { self.matches.pop_front() } else { self.matches.pop_back() };
             let last = last.expect("an empty window is not overfull");

@@ -5,7 +5,7 @@
 //! a visitor or for another fetch.
 
 use client::consumer::Peek;
-use server::scheduling::{Charge, Permit, TenantLimiter};
+use server::scheduling::{Permit, Reservation, TenantLimiter};
 
 use crate::allowance::Allowance;
 
@@ -18,13 +18,13 @@ static LARGE: TenantLimiter = TenantLimiter::new(1, 1);
 /// Room for one open batch, and for the matches so far.
 #[derive(Debug)]
 pub(super) struct Workspace {
-    charge: Charge,
+    reservation: Reservation,
     large: Option<Permit>,
 }
 
 impl Workspace {
     pub(super) fn new(user: &Allowance) -> Self {
-        Self { charge: user.charge_step(BATCH_BYTES), large: None }
+        Self { reservation: user.charge_step(BATCH_BYTES), large: None }
     }
 
     /// Waits until batches of any size may be decompressed.
@@ -45,12 +45,12 @@ impl Workspace {
         peek.pause_above(self.large.is_none().then_some(BATCH_BYTES));
         let batch_bytes = self.batch_bytes();
         let copies = job_bytes + batch_bytes.max(peek.fetched_bytes());
-        self.charge.resize(match_bytes + job_bytes + batch_bytes + copies);
+        self.reservation.resize(match_bytes + job_bytes + batch_bytes + copies);
     }
 
     /// Releases the memory that only the job has needed.
     pub(super) fn end_job(&mut self, match_bytes: usize) {
-        self.charge.resize(match_bytes + self.batch_bytes());
+        self.reservation.resize(match_bytes + self.batch_bytes());
     }
 
     fn batch_bytes(&self) -> usize {

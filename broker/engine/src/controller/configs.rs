@@ -143,7 +143,7 @@ impl Controller {
         let value = self.rules.apply(resource, change, current.as_deref())?;
         value.iter().try_for_each(|value| check_length(&change.key, value))?;
         if let Some(value) = &value {
-            check_room(resource, &change.key, value, draft.image().configs())?;
+            check_headroom(resource, &change.key, value, draft.image().configs())?;
         }
         set(resource, &change.key, value, draft);
         Ok(())
@@ -174,7 +174,7 @@ fn check_length(key: &str, value: &str) -> Result<(), ApiError> {
 }
 
 /// Refuses a value that makes the metadata too large. Existing values may always shrink.
-fn check_room(
+fn check_headroom(
     resource: &ConfigResource,
     key: &str,
     value: &str,

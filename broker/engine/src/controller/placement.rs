@@ -67,5 +67,5 @@ fn candidate(broker: &Broker, cordoned: &BTreeSet<NodeId>) -> placement::Broker 
         (false, true) => State::Full,
         (false, false) => State::Down,
     };
-    placement::Broker { id: broker.id, rack: broker.rack.clone(), state, room: None }
+    placement::Broker { id: broker.id, rack: broker.rack.clone(), state, headroom: None }
 }

@@ -13,13 +13,17 @@ use super::{Image, QuotaEntity, QuotaKey, TrashedTopic};
 pub const TRASH_ENTRIES_MAX: u64 = 100_000;
 
 /// A deleted topic, and the amount that it holds of a resource.
-pub type Holding<'a> = (&'a Arc<TrashedTopic>, u64);
+pub type TrashUsage<'a> = (&'a Arc<TrashedTopic>, u64);
 
 /// Chooses deleted topics that together hold at least `excess`, or else all of them. Each tenant's topics go in the order given.
-pub fn choose<'a>(image: &Image, holdings: &[Holding<'a>], excess: u64) -> Vec<Holding<'a>> {
-    let mut tenants = BTreeMap::<String, VecDeque<Holding<'a>>>::new();
-    for holding in holdings {
-        tenants.entry(tenant(image, holding.0)).or_default().push_back(*holding);
+pub fn choose<'a>(
+    image: &Image,
+    trash_usages: &[TrashUsage<'a>],
+    excess: u64,
+) -> Vec<TrashUsage<'a>> {
+    let mut tenants = BTreeMap::<String, VecDeque<TrashUsage<'a>>>::new();
+    for trash_usage in trash_usages {
+        tenants.entry(tenant(image, trash_usage.0)).or_default().push_back(*trash_usage);
     }
     let mut queues = Vec::from_iter(tenants.into_values());
     let totals = queues.iter().map(|queue| queue.iter().map(|(_, amount)| amount).sum::<u64>());
@@ -47,43 +51,47 @@ pub fn choose<'a>(image: &Image, holdings: &[Holding<'a>], excess: u64) -> Vec<H
 pub fn beyond_quotas<'a>(
     image: &Image,
     key: QuotaKey,
-    oldest_first: &[Holding<'a>],
+    oldest_first: &[TrashUsage<'a>],
     used: impl Fn(&QuotaEntity) -> u64,
-) -> Vec<Holding<'a>> {
-    let mut accounts = BTreeMap::<QuotaEntity, (u64, Vec<Holding<'a>>)>::new();
-    for holding in oldest_first {
-        for (quota, entity) in image.quotas().of_topic(key, &holding.0.topic.name) {
-            accounts.entry(entity).or_insert((quota.limit() as u64, Vec::new())).1.push(*holding);
+) -> Vec<TrashUsage<'a>> {
+    let mut accounts = BTreeMap::<QuotaEntity, (u64, Vec<TrashUsage<'a>>)>::new();
+    for trash_usage in oldest_first {
+        for (quota, entity) in image.quotas().of_topic(key, &trash_usage.0.topic.name) {
+            accounts
+                .entry(entity)
+                .or_insert((quota.limit() as u64, Vec::new()))
+                .1
+                .push(*trash_usage);
         }
     }
-    let beyond = accounts.into_iter().flat_map(|(entity, (limit, mut holdings))| {
+    let beyond = accounts.into_iter().flat_map(|(entity, (limit, mut trash_usages))| {
         let live = used(&entity);
-        let held = live + holdings.iter().map(|(_, amount)| amount).sum::<u64>();
-        holdings.pop_if(|_| live.saturating_mul(10) < limit);
-        choose(image, &holdings, held.saturating_sub(limit))
+        let held = live + trash_usages.iter().map(|(_, amount)| amount).sum::<u64>();
+        trash_usages.pop_if(|_| live.saturating_mul(10) < limit);
+        choose(image, &trash_usages, held.saturating_sub(limit))
     });
     beyond.collect()
 }
 
 /// Returns the deleted topics that exceed the quotas of partitions.
-pub fn beyond_partition_quotas(image: &Image) -> Vec<Holding<'_>> {
+pub fn beyond_partition_quotas(image: &Image) -> Vec<TrashUsage<'_>> {
     let all = image.trash().oldest_first().into_iter();
-    let holdings = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
-    beyond_quotas(image, QuotaKey::Partitions, &holdings, |of| image.partitions_of(of) as u64)
+    let trash_usages = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
+    beyond_quotas(image, QuotaKey::Partitions, &trash_usages, |of| image.partitions_of(of) as u64)
 }
 
 /// Returns the deleted topics that exceed [`TRASH_ENTRIES_MAX`], largest first.
-pub fn beyond_capacity(image: &Image) -> Vec<Holding<'_>> {
+pub fn beyond_capacity(image: &Image) -> Vec<TrashUsage<'_>> {
     let entries = |it: &TrashedTopic| {
         let markers = image.trash().history(it.topic.id).map_or(0, |its| its.marker_count());
         (it.topic.partitions.len() + markers) as u64
     };
     let all = image.trash().oldest_first().into_iter();
-    let mut holdings = Vec::from_iter(all.map(|it| (it, entries(it))));
-    let total: u64 = holdings.iter().map(|(_, amount)| amount).sum();
+    let mut trash_usages = Vec::from_iter(all.map(|it| (it, entries(it))));
+    let total: u64 = trash_usages.iter().map(|(_, amount)| amount).sum();
     let Some(excess) = total.checked_sub(TRASH_ENTRIES_MAX) else { return Vec::new() };
-    holdings.sort_by_key(|(_, amount)| Reverse(*amount));
-    choose(image, &holdings, excess)
+    trash_usages.sort_by_key(|(_, amount)| Reverse(*amount));
+    choose(image, &trash_usages, excess)
 }
 
 /// Returns the account of a deleted topic: its longest prefix with a quota, or else the principal that has deleted it.
@@ -133,8 +141,8 @@ mod tests {
         image
     }
 
-    fn names(holdings: &[Holding<'_>]) -> Vec<(String, u64)> {
-        holdings.iter().map(|(it, amount)| (it.topic.name.to_string(), *amount)).collect()
+    fn names(trash_usages: &[TrashUsage<'_>]) -> Vec<(String, u64)> {
+        trash_usages.iter().map(|(it, amount)| (it.topic.name.to_string(), *amount)).collect()
     }
 
     /// Before, twenty empty topics erased the oldest deleted topic of another tenant.
@@ -154,9 +162,9 @@ mod tests {
     fn a_small_topic_stays_if_a_large_one_must_go_anyway() {
         let image = trash_of([("a", 1), ("a", 50), ("a", 50)]);
         let all = image.trash().oldest_first().into_iter();
-        let holdings = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
+        let trash_usages = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
         let chosen =
-            |excess| Vec::from_iter(choose(&image, &holdings, excess).iter().map(|it| it.1));
+            |excess| Vec::from_iter(choose(&image, &trash_usages, excess).iter().map(|it| it.1));
         assert_eq!([0, 1, 2, 51, 999].map(chosen), [&[][..], &[1], &[50], &[1, 50], &[1, 50, 50]]);
     }
 }

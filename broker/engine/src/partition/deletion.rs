@@ -217,7 +217,7 @@ impl<W: Waiter> Partition<W> {
         Ok(restarted.map(|()| start)?)
     }
 
-    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](Circumstances::lacks_room).
+    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](Circumstances::lacks_headroom).
     ///
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would remain. A replica that is down
     /// counts as one with room, or a restart could cost records, unless no replica with room is in sync.

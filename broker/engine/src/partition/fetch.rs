@@ -138,7 +138,7 @@ impl FetchPass {
     }
 
     /// Returns whether the response can take the records of another partition.
-    pub fn has_room(&self) -> bool {
+    pub fn has_headroom(&self) -> bool {
         let takes_first = self.bytes == 0 && matches!(self.limits.reader, Reader::Consumer(_));
         !self.has_overflowed && (self.bytes < self.limits.bytes_max || takes_first)
     }

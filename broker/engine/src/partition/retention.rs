@@ -85,7 +85,7 @@ pub struct Circumstances {
     /// True if this broker's disk is nearly full, or another broker's is full.
     pub is_space_short: bool,
     /// True if the partition will take no writes once the disks that are under pressure have filled up.
-    pub lacks_room: bool,
+    pub lacks_headroom: bool,
 }
 
 /// The relation of a log to the original.
@@ -131,7 +131,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
     let Facts { broker, standing, is_damaged, is_unlisted, offsets, .. } = *facts;
-    let Circumstances { policy, date, is_undeleted, is_space_short, lacks_room } = broker;
+    let Circumstances { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
     let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
     let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
     let keeping_young = |wanted: Offset| match policy.min_ms {
@@ -162,7 +162,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
         (Reason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
             keeping_young(wanted.min(last_stable))
         }
-        (Reason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_room => {
+        (Reason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_headroom => {
             keeping_young(wanted.min(last_stable))
         }
         (Reason::Budget(_) | Reason::Pressure(_), _) => None,
@@ -291,7 +291,12 @@ mod tests {
         let date = Some(TimestampMs(200));
         let [last_stable, high_watermark, end] = [Offset(100); 3];
         Facts {
-            broker: Circumstances { policy, date, lacks_room: true, ..Circumstances::default() },
+            broker: Circumstances {
+                policy,
+                date,
+                lacks_headroom: true,
+                ..Circumstances::default()
+            },
             standing: Standing::Original,
             is_unlisted: false,
             is_damaged: false,
@@ -323,7 +328,7 @@ mod tests {
         ("a clock in doubt", |it| it.broker.date = None, [0, 0, 0, 0, 60, 0]),
         ("the same without a minimum", |it| (it.broker.date, it.broker.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
         ("young records", |it| it.broker.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
-        ("replicas with room", |it| it.broker.lacks_room = false, [60, 60, 60, 0, 60, 0]),
+        ("replicas with room", |it| it.broker.lacks_headroom = false, [60, 60, 60, 0, 60, 0]),
         ("no limits", |it| it.broker.policy = Policy { deletes: true, ..Policy::default() }, [0, 0, 0, 0, 60, 0]),
         ("only compaction", |it| it.broker.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
         ("a size of zero", |it| it.broker.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),

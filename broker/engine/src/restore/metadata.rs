@@ -138,7 +138,7 @@ fn place(old: &Image, to: &Destination) -> Partitions {
         id,
         rack: rack.map(Arc::from),
         state: State::Open,
-        room: None,
+        headroom: None,
     };
     let brokers = Vec::from_iter(to.sorted_brokers().into_iter().map(candidate));
     let mut placed = Partitions::new();

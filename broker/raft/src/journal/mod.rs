@@ -185,7 +185,7 @@ impl Journal {
 
     /// Writes a zero byte to the zeroed space after the last record, to check that the disk responds.
     pub(crate) fn touch(&mut self) -> io::Result<()> {
-        if self.room() > 0 {
+        if self.preallocate() > 0 {
             let written = self.active.file.write_at(&[IoSlice::new(&[0])], self.active.end);
             self.failed |= written.is_err();
             written?;
@@ -216,11 +216,11 @@ impl Journal {
                 self.active.allocated = target;
             }
         }
-        self.room()
+        self.preallocate()
     }
 
     /// Returns the number of bytes that can be written without allocating space.
-    pub(crate) fn room(&self) -> u64 {
+    pub(crate) fn preallocate(&self) -> u64 {
         self.active.allocated - self.active.end
     }
 

@@ -189,10 +189,10 @@ fn on_a_full_disk_votes_and_small_entries_use_the_headroom() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     disk.inject(Fault::Allocate, 1);
-    let room = journal.reserve(4_000);
-    assert!(room >= SMALL.headroom_bytes, "{room} bytes of room");
+    let free_bytes = journal.reserve(4_000);
+    assert!(free_bytes >= SMALL.headroom_bytes, "{free_bytes} bytes of room");
     disk.set_capacity(Some(0));
-    assert_eq!(journal.reserve(4_000), room, "a full disk adds no room");
+    assert_eq!(journal.reserve(4_000), free_bytes, "a full disk adds no room");
     write(&mut journal, &[JournalRecord::Vote(Vote::new(9, me())), entry(0, 50)]);
     let (_, contents) = open(&disk).expect("the journal is readable");
     assert_eq!(contents.vote, Some(Vote::new(9, me())));

@@ -1,22 +1,22 @@
-//! The allowance: the part of a tenant's account that the lists of clients and writers may take.
+//! The allowance: the part of a tenant's memory pool that the lists of clients and writers may take.
 //!
 //! These lists only inform the operator, so they leave most of the room to the state that the tenant's clients need.
 
-use crate::scheduling::Account;
-use crate::telemetry::choices::Holding;
+use crate::scheduling::MemoryPool;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The room that must remain for other state, as a multiple of the memory of the lists.
-const ROOM_FACTOR: usize = 4;
+const HEADROOM_FACTOR: usize = 4;
 /// The allowance under a large budget. Each report copies the lists, which must stay cheap.
 const BYTES_MAX: usize = 24 << 20;
 
 /// Returns whether the tenant may add entries of this many bytes.
-pub(super) fn covers(account: &Account, more: usize) -> bool {
-    let bytes = account.held(Holding::Activity) + more;
-    bytes <= BYTES_MAX && account.can_keep(ROOM_FACTOR * bytes)
+pub(super) fn covers(memory_pool: &MemoryPool, more: usize) -> bool {
+    let bytes = memory_pool.held(MemoryCategory::Activity) + more;
+    bytes <= BYTES_MAX && memory_pool.can_keep(HEADROOM_FACTOR * bytes)
 }
 
 /// Returns whether the tenant has used more than half of its allowance.
-pub(super) fn is_scarce(account: &Account) -> bool {
-    !covers(account, account.held(Holding::Activity))
+pub(super) fn is_scarce(memory_pool: &MemoryPool) -> bool {
+    !covers(memory_pool, memory_pool.held(MemoryCategory::Activity))
 }

@@ -18,8 +18,8 @@ use protocol::{Acks, ApiKey, ErrorCode};
 
 use super::allowance;
 use super::usage::{Pauses, RecentRate};
-use crate::scheduling::{Account, Charge, Tenant};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{MemoryPool, Reservation, Tenant};
+use crate::telemetry::choices::MemoryCategory;
 
 /// The memory of an entry with a dozen topics.
 const ENTRY_BYTES: usize = 2 << 10;
@@ -54,7 +54,7 @@ pub(crate) struct Activity {
     connections: AtomicI32,
     is_follower: AtomicBool,
     counts: Mutex<Counts>,
-    charge: Charge,
+    reservation: Reservation,
 }
 
 #[derive(Debug, Default)]
@@ -99,7 +99,7 @@ impl Clients {
     /// Returns the entry for a connection.
     pub(crate) fn track(
         &self,
-        account: &Account,
+        memory_pool: &MemoryPool,
         address: IpAddr,
         [principal, client_id, software]: [&str; 3],
         now: Instant,
@@ -112,9 +112,9 @@ impl Clients {
         table.sweep(now);
         let known = table.by_address.get(&key.0);
         let is_new = known.is_none_or(|known| !known.contains_key(&key.1));
-        if is_new && !allowance::covers(account, ENTRY_BYTES) {
+        if is_new && !allowance::covers(memory_pool, ENTRY_BYTES) {
             key.1 = name([principal, OTHERS, OTHERS]);
-            if matches!(account.tenant(), Tenant::Principal(_)) {
+            if matches!(memory_pool.tenant(), Tenant::Principal(_)) {
                 key.0 = Ipv4Addr::UNSPECIFIED.into();
             }
         }
@@ -122,7 +122,7 @@ impl Clients {
         let activity = named.entry(key.1).or_insert_with_key(|name| {
             let [principal, client_id, _] = name.clone().map(String::from);
             let name = ClientName { address: key.0.to_string(), principal, client_id };
-            Arc::new(Activity::new(name, account, now))
+            Arc::new(Activity::new(name, memory_pool, now))
         });
         activity.connections.fetch_add(1, Ordering::Relaxed);
         ActivityGuard { activity: Arc::clone(activity), client_id: client_id.into() }
@@ -177,7 +177,7 @@ impl Table {
             named.retain(|_, it| {
                 let mut counts = it.counts.lock();
                 counts.just_written.clear();
-                let is_recent = if allowance::is_scarce(it.account()) {
+                let is_recent = if allowance::is_scarce(it.memory_pool()) {
                     !counts.requests.is_idle(now)
                 } else {
                     now.since(counts.last_request) < KEPT_FOR
@@ -198,19 +198,19 @@ impl Counts {
 }
 
 impl Activity {
-    fn new(name: ClientName, account: &Account, now: Instant) -> Self {
+    fn new(name: ClientName, memory_pool: &MemoryPool, now: Instant) -> Self {
         Self {
             name: Arc::new(name),
             connections: AtomicI32::new(0),
             is_follower: AtomicBool::new(false),
             counts: Mutex::new(Counts { since: now, last_request: now, ..Counts::default() }),
-            charge: account.charge(Holding::Activity, ENTRY_BYTES),
+            reservation: memory_pool.reserve(MemoryCategory::Activity, ENTRY_BYTES),
         }
     }
 
-    /// Returns the account that pays for the entry.
-    pub(super) fn account(&self) -> &Account {
-        self.charge.account()
+    /// Returns the memory pool that pays for the entry.
+    pub(super) fn memory_pool(&self) -> &MemoryPool {
+        self.reservation.memory_pool()
     }
 
     pub(crate) fn note_request(&self, now: Instant) {
@@ -323,15 +323,15 @@ impl Activity {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scheduling::Accounts;
+    use crate::scheduling::MemoryPools;
 
-    fn account(accounts: &Arc<Accounts>, principal: &str) -> Account {
-        accounts.of(&Tenant::Principal(principal.into()))
+    fn memory_pool(memory_pools: &Arc<MemoryPools>, principal: &str) -> MemoryPool {
+        memory_pools.of(&Tenant::Principal(principal.into()))
     }
 
     #[test]
     fn each_of_many_topics_needs_the_shared_table_once_in_a_second() {
-        let ada = account(&Accounts::new(16 << 20, Arc::default()), "User:ada");
+        let ada = memory_pool(&MemoryPools::new(16 << 20, Arc::default()), "User:ada");
         let activity = Activity::new(ClientName::default(), &ada, Instant::default());
         let count_firsts = || {
             let topics = (0..1_000).map(|number| TopicId(uuid::Uuid::from_u128(number)));
@@ -344,12 +344,12 @@ mod tests {
 
     #[test]
     fn invented_names_share_an_entry_and_do_not_hide_other_tenants() {
-        let accounts = Accounts::new(16 << 20, Arc::default());
+        let memory_pools = MemoryPools::new(16 << 20, Arc::default());
         let clients = Clients::default();
         let now = Instant::default();
         let track = |user: &str, address: u32, id: &str| {
-            let account = account(&accounts, user);
-            clients.track(&account, Ipv4Addr::from(address).into(), [user, id, ""], now)
+            let memory_pool = memory_pool(&memory_pools, user);
+            clients.track(&memory_pool, Ipv4Addr::from(address).into(), [user, id, ""], now)
         };
         let invent = |number: u32| track("User:eve", number % 100 + 1, &format!("{number:x<200}"));
         let mut guards: Vec<_> = (0..10_000).map(invent).collect();

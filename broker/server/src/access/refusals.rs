@@ -4,7 +4,7 @@
 //! a small share of a table, and a newcomer never displaces a refusal that continues. A user name is kept only if that user exists,
 //! because people type passwords into the wrong field.
 //!
-//! In the other tables each user has limits of its own, and so cannot hide the refusals of another. No account pays for these tables: a
+//! In the other tables each user has limits of its own, and so cannot hide the refusals of another. No memory pool pays for these tables: a
 //! stranger with many addresses would take the budget from the clients that work.
 
 use std::collections::BTreeMap;

@@ -18,8 +18,8 @@ use protocol::ids::TopicId;
 use super::clients::{Activity, OTHERS};
 use super::rhythm::{PERIOD, RhythmMeter};
 use super::{allowance, audit_writer};
-use crate::scheduling::Charge;
-use crate::telemetry::choices::Holding;
+use crate::scheduling::Reservation;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The memory of a writer, with the name that it may keep alive.
 const WRITER_BYTES: usize = 512;
@@ -40,7 +40,7 @@ pub(crate) struct Writers {
 #[derive(Clone, Debug)]
 struct Written {
     all: RhythmMeter,
-    writers: SmallMap<Arc<ClientName>, (RhythmMeter, Arc<Charge>)>,
+    writers: SmallMap<Arc<ClientName>, (RhythmMeter, Arc<Reservation>)>,
     /// The last time at which a writer found no room.
     crowded_at: Option<Instant>,
     /// The sum of its leader epochs at the last review.
@@ -56,15 +56,15 @@ impl Writers {
         if is_broker(client) {
             return;
         }
-        let account = activity.account();
+        let memory_pool = activity.memory_pool();
         let mut topics = self.topics.lock();
         let written = topics.entry(topic).or_insert_with(|| Written::new(now));
         written.all.note(now, PERIOD);
         if let Some((writer, _)) = written.writers.get_mut(client) {
             writer.note(now, PERIOD);
-        } else if client.client_id != OTHERS && allowance::covers(account, WRITER_BYTES) {
-            let charge = Arc::new(account.charge(Holding::Activity, WRITER_BYTES));
-            written.writers.insert(Arc::clone(client), (RhythmMeter::new(now), charge));
+        } else if client.client_id != OTHERS && allowance::covers(memory_pool, WRITER_BYTES) {
+            let reservation = Arc::new(memory_pool.reserve(MemoryCategory::Activity, WRITER_BYTES));
+            written.writers.insert(Arc::clone(client), (RhythmMeter::new(now), reservation));
         } else {
             written.crowded_at = Some(now);
         }

@@ -156,18 +156,18 @@ pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
     size + 2 * measure.decoded_bytes + TEXT_COPIES * measure.text_bytes + copies + descriptions
 }
 
-/// Refuses a request that costs more than the whole budget. An overdraft would otherwise let it take any amount of memory.
+/// Refuses a request that costs more than the whole budget. An overcommit would otherwise let it take any amount of memory.
 pub(super) fn check(call: &Call<'_>, api: ApiKey, cost: usize) -> Result<(), Rejection> {
     if cost <= CEILING_MIN {
         return Ok(());
     }
-    let budget = call.broker.accounts.budget();
+    let budget = call.broker.memory_pools.budget();
     let ceiling = budget.max(CEILING_MIN);
     if cost <= ceiling {
         return Ok(());
     }
     let tenant = call.peer.tenant();
-    call.broker.accounts.of(&tenant).record_refusal(extension::Limit::Requests, cost, ceiling);
+    call.broker.memory_pools.of(&tenant).record_refusal(extension::Limit::Requests, cost, ceiling);
     if call.broker.access.should_log(tenant.clone(), ("memory", &tenant, api)) {
         warn!(
             ?tenant,

@@ -23,12 +23,12 @@ use crate::scheduling::work_queue::WorkQueue;
 
 /// The client that pays for work which a request causes after its handler has returned.
 #[derive(Clone, Debug)]
-pub(super) struct Payer {
+pub(super) struct QuotaOwner {
     pub(super) tenant: Tenant,
     meter: Option<Meter>,
 }
 
-impl Payer {
+impl QuotaOwner {
     pub(super) fn new(call: &Call<'_>, meter: Option<Meter>) -> Self {
         Self { tenant: call.peer.tenant(), meter }
     }

@@ -15,7 +15,7 @@ use crate::access::clients::{Activity, ActivityGuard};
 use crate::access::permissions::Permissions;
 use crate::access::refusals::FailedLogin;
 use crate::queues::sessions::SessionGuard;
-use crate::scheduling::{Account, Origin, PermitSlot, Tenant};
+use crate::scheduling::{MemoryPool, Origin, PermitSlot, Tenant};
 use crate::telemetry::SoftwareGuard;
 
 /// The type of node that a listener provides access to (KIP-919).
@@ -86,8 +86,8 @@ pub(crate) struct ClientConnection {
     pub(crate) permit_slot: PermitSlot,
     /// True if its client id or its fetch says that it is another node.
     claims_node: bool,
-    /// Its account, once it has logged in.
-    account: OnceLock<Account>,
+    /// Its memory pool, once it has logged in.
+    memory_pool: OnceLock<MemoryPool>,
     /// The principal of its certificate, if it has presented one.
     tls_principal: PrincipalCell,
     /// True once the audit log has had the chance to record its certificate.
@@ -145,7 +145,7 @@ impl ClientConnection {
             request_cost: 0,
             permit_slot: PermitSlot::default(),
             claims_node: false,
-            account: OnceLock::new(),
+            memory_pool: OnceLock::new(),
             tls_principal,
             is_audited: false,
             user: PrincipalCell::default(),
@@ -181,7 +181,7 @@ impl ClientConnection {
         self.impersonated = Some(user.principal.as_str().into());
         self.address.set_ip(user.address);
         self.claims_node = false;
-        self.account.take();
+        self.memory_pool.take();
         self.activity = None;
     }
 
@@ -193,7 +193,7 @@ impl ClientConnection {
             let software = self.software.as_ref().map(SoftwareGuard::name).unwrap_or_default();
             let now = broker.platform.clock.instant();
             self.activity = Some(broker.access.clients.track(
-                &self.account(broker),
+                &self.memory_pool(broker),
                 self.address.ip(),
                 [&self.principal(), client_id, &software],
                 now,
@@ -224,27 +224,29 @@ impl ClientConnection {
         Tenant::of(principal, self.address.ip())
     }
 
-    /// Returns the account that pays for what the client keeps alive.
-    pub(crate) fn account(&self, broker: &Broker) -> Account {
+    /// Returns the memory pool that pays for what the client keeps alive.
+    pub(crate) fn memory_pool(&self, broker: &Broker) -> MemoryPool {
         if !self.login.is_accepted() {
-            // A client that reauthenticates keeps its account.
-            let known = self.account.get().cloned();
-            return known.unwrap_or_else(|| broker.accounts.of(&self.tenant()));
+            // A client that reauthenticates keeps its memory pool.
+            let known = self.memory_pool.get().cloned();
+            return known.unwrap_or_else(|| broker.memory_pools.of(&self.tenant()));
         }
         let open = || {
-            let accounts = if self.is_node(broker) { &broker.reserve } else { &broker.accounts };
-            accounts.of(&self.tenant())
+            let memory_pools =
+                if self.is_node(broker) { &broker.reserve } else { &broker.memory_pools };
+            memory_pools.of(&self.tenant())
         };
-        self.account.get_or_init(open).clone()
+        self.memory_pool.get_or_init(open).clone()
     }
 
     /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the listener and the permission of one.
     /// Each claim checks that again, because this broker may learn of the ACL after the first.
     pub(super) fn claim_node(&mut self, broker: &Broker) {
         self.claims_node = true;
-        let pays_as_client = self.account.get().is_some_and(|it| !it.belongs_to(&broker.reserve));
+        let pays_as_client =
+            self.memory_pool.get().is_some_and(|it| !it.belongs_to(&broker.reserve));
         if pays_as_client && self.is_node(broker) {
-            self.account.take();
+            self.memory_pool.take();
         }
     }
 

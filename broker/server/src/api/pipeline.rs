@@ -29,7 +29,7 @@ use crate::access::auth::Login;
 use crate::access::clients::Activity;
 use crate::access::permissions::{Denial, Permissions};
 use crate::peers::CLIENT_ID_PREFIX;
-use crate::scheduling::Account;
+use crate::scheduling::MemoryPool;
 use crate::telemetry::Metrics;
 
 /// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
@@ -147,9 +147,9 @@ impl Dispatcher {
         answer
     }
 
-    /// Returns the account that pays for a connection.
-    pub(crate) fn account(&self, peer: &ClientConnection) -> Account {
-        peer.account(&self.broker)
+    /// Returns the memory pool that pays for a connection.
+    pub(crate) fn memory_pool(&self, peer: &ClientConnection) -> MemoryPool {
+        peer.memory_pool(&self.broker)
     }
 
     /// Records a connection whose TLS handshake has failed, in the audit log and among the refusals.

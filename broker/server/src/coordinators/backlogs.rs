@@ -100,7 +100,7 @@ struct GroupMemory {
     active_at: i64,
     /// The time of the last sample that found a member, or a commit since the sample before.
     seen_active_at: Option<i64>,
-    /// Boxed, because a node of the map has room for eleven topics, and most groups have one.
+    /// Boxed, because a node of the map has headroom for eleven topics, and most groups have one.
     topics: BTreeMap<TopicName, Box<TopicMemory>>,
     /// The troubled backlogs of its last sample.
     troubled: Box<[Backlog]>,

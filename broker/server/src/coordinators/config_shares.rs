@@ -1,4 +1,4 @@
-//! The shares that tenants hold of the room for group configurations (docs/decisions/abandoned-state.md).
+//! The shares that tenants hold of the headroom for group configurations (docs/decisions/abandoned-state.md).
 //!
 //! The controller limits the total, but the metadata names no owner. So each broker counts what a tenant has added through it, and lets
 //! the tenant hold only as much as is still free.
@@ -27,7 +27,7 @@ pub(crate) struct ConfigShares(Mutex<BTreeMap<Tenant, Arc<AsyncMutex<usize>>>>);
 pub(crate) struct ConfigShare(OwnedMutexGuard<usize>);
 
 impl ConfigShares {
-    /// Refuses the changes of groups for which the tenant has no room. The caller keeps the share until the controller has answered.
+    /// Refuses the changes of groups for which the tenant has no headroom. The caller keeps the share until the controller has answered.
     /// The tenant's next request waits for that, so that it sees what this one has added.
     pub(crate) async fn admit<T>(
         &self,
@@ -41,7 +41,7 @@ impl ConfigShares {
         }
         let mut share = ConfigShare(self.entry(tenant).lock_owned().await);
         let image = broker.image();
-        // This returns the room of deleted configurations, and of changes that have failed.
+        // This returns the headroom of deleted configurations, and of changes that have failed.
         *share.0 = image.configs().total_weight(ResourceKind::Group).min(*share.0);
         for one in requested {
             let Ok((resource, values)) = &*one else { continue };
@@ -64,7 +64,7 @@ impl ConfigShares {
 }
 
 impl ConfigShare {
-    /// Adds the growth of a group by these keys and values. Fails with POLICY_VIOLATION if the tenant has no room for it.
+    /// Adds the growth of a group by these keys and values. Fails with POLICY_VIOLATION if the tenant has no headroom for it.
     fn grow<'a>(
         &mut self,
         configs: &Configs,

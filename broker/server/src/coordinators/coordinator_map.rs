@@ -22,8 +22,8 @@ use raft::RaftHost;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
-use super::charges::{Charges, NO_ROOM};
 use super::loading::read;
+use super::reservations::{NO_HEADROOM, Reservations};
 use crate::logs::damage::read_checks::ReadChecks;
 use crate::logs::dirs::monitor::Patience;
 use crate::logs::hosted::{HostedPartition, Partition};
@@ -37,7 +37,7 @@ use crate::telemetry::Metrics;
 #[derive(Debug)]
 pub struct CoordinatorMap<M: PartitionMachine> {
     pub(super) clock: Clock,
-    pub(super) charges: Arc<Charges>,
+    pub(super) reservations: Arc<Reservations>,
     clock_check: Arc<ClockCheck>,
     lease: Arc<LeaseTracker>,
     workers: Workers,
@@ -131,7 +131,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let (outbox, received) = mpsc::unbounded_channel();
         let coordinators = Self {
             clock,
-            charges: Arc::new(Charges::new(stored_state)),
+            reservations: Arc::new(Reservations::new(stored_state)),
             clock_check,
             lease,
             workers,
@@ -185,19 +185,19 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         self.call_if(coordinator, input, |_, _| true)
     }
 
-    /// Like [`Self::call_at`], but first lets `has_room` charge the request, under the same lock. Clients retry a request without room.
+    /// Like [`Self::call_at`], but first lets `has_headroom` charge the request, under the same lock. Clients retry a request without headroom.
     pub(super) fn call_if(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
         input: impl FnOnce(Ticket) -> M::Input,
-        has_room: impl FnOnce(&M, &M::Input) -> bool,
+        has_headroom: impl FnOnce(&M, &M::Input) -> bool,
     ) -> oneshot::Receiver<M::Output> {
         let Some(coordinator) = coordinator else {
             return Self::refuse(input, ErrorCode::NotCoordinator);
         };
         let ticket = Ticket(self.next_ticket.fetch_add(1, Ordering::Relaxed));
         let (sender, receiver) = oneshot::channel();
-        coordinator.handle(self.clock, input(ticket), (ticket, sender), has_room);
+        coordinator.handle(self.clock, input(ticket), (ticket, sender), has_headroom);
         receiver
     }
 
@@ -254,7 +254,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let known = self.coordinators.write().remove(&partition);
         if let Some(known) = known {
             known.give_up();
-            self.charges.doubt_all();
+            self.reservations.doubt_all();
         }
     }
 
@@ -301,9 +301,10 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let hosted = Arc::clone(&coordinator.hosted);
         let checks = Arc::clone(&self.read_checks);
         let image = self.controller.image();
-        let charges = Arc::clone(&self.charges);
+        let reservations = Arc::clone(&self.reservations);
         let load = move || {
-            read(&hosted, loader, &image, &checks).inspect(|it| charges.inherit(it.footprints()))
+            read(&hosted, loader, &image, &checks)
+                .inspect(|it| reservations.inherit(it.footprints()))
         };
         let read = self.workers.run(load).await;
         let Ok(loaded) = read else {
@@ -315,7 +316,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let (moves, gone) = TopicMove::after_loading(&self.controller.image(), &topics);
         coordinator.lock().term.loaded(self.clock.now(), loaded);
         coordinator.follow_topics(&moves, &gone);
-        self.charges.doubt_all();
+        self.reservations.doubt_all();
     }
 }
 
@@ -349,13 +350,13 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         clock: Clock,
         input: M::Input,
         (ticket, sender): (Ticket, oneshot::Sender<M::Output>),
-        has_room: impl FnOnce(&M, &M::Input) -> bool,
+        has_headroom: impl FnOnce(&M, &M::Input) -> bool,
     ) {
         let is_hung = self.hosted.monitor().is_hung();
         let state = match self.lock_with(Patience::UntilHung).filter(|_| !is_hung) {
             Some(state) => {
-                let fits = state.term.machine().is_none_or(|machine| has_room(machine, &input));
-                fits.then_some(state).ok_or(NO_ROOM)
+                let fits = state.term.machine().is_none_or(|machine| has_headroom(machine, &input));
+                fits.then_some(state).ok_or(NO_HEADROOM)
             }
             None => Err(ErrorCode::CoordinatorNotAvailable),
         };

@@ -66,12 +66,16 @@ impl Broker {
         let group = request.group().expect("the request is about one group");
         let groups = &self.coordinators.groups;
         let coordinator = groups.of(group);
-        let has_room = |machine: &group::Coordinator, input: &Input| {
+        let has_headroom = |machine: &group::Coordinator, input: &Input| {
             let Input::Request(_, request) = input else { return true };
             let more = machine.growth(request);
-            request.group().is_none_or(|id| groups.charges.grow(id.shared(), more, tenant))
+            request.group().is_none_or(|id| groups.reservations.grow(id.shared(), more, tenant))
         };
-        answer::<A>(groups.call_if(coordinator, |ticket| Input::Request(ticket, request), has_room))
+        answer::<A>(groups.call_if(
+            coordinator,
+            |ticket| Input::Request(ticket, request),
+            has_headroom,
+        ))
     }
 }
 

@@ -2,7 +2,6 @@
 
 mod backlogs;
 mod backup;
-mod charges;
 pub(crate) mod commit_hold;
 mod commit_waits;
 mod config_shares;
@@ -14,6 +13,7 @@ mod markers;
 mod pipelines;
 pub mod positions;
 pub(crate) mod producer_ids;
+mod reservations;
 pub(crate) mod share_calls;
 mod share_states;
 mod transaction_verification;
@@ -110,11 +110,11 @@ impl Coordinators {
     }
 }
 
-/// Starts the delivery of transaction markers, and the settling of charges. Each coordinator starts its own task when it is loaded.
+/// Starts the delivery of transaction markers, and the settling of reservations. Each coordinator starts its own task when it is loaded.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
     tasks.vital("the delivery of transaction markers", markers::run(Arc::clone(broker), outbox));
-    tasks.restarted("the settling of coordinators' charges", broker, charges::run);
+    tasks.restarted("the settling of coordinators' charges", broker, reservations::run);
 }
 
 impl Broker {

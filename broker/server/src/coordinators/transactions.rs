@@ -34,12 +34,17 @@ impl Transactions {
     ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let id = request.id().expect("the request is about one id").clone();
-        let has_room = |machine: &txn::Coordinator, input: &Input| {
+        let has_headroom = |machine: &txn::Coordinator, input: &Input| {
             let Input::Request(_, request) = input else { return true };
             let more = machine.growth(request);
-            more == 0 || self.charges.grow_to(id.shared(), machine.footprint(&id) + more, tenant)
+            more == 0
+                || self.reservations.grow_to(id.shared(), machine.footprint(&id) + more, tenant)
         };
-        answer::<A>(self.call_if(self.of(&id), |ticket| Input::Request(ticket, request), has_room))
+        answer::<A>(self.call_if(
+            self.of(&id),
+            |ticket| Input::Request(ticket, request),
+            has_headroom,
+        ))
     }
 
     /// Asks every coordinator for its transactional ids.

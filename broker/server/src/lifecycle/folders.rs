@@ -70,10 +70,10 @@ impl Reconciler {
     pub(super) fn start_tasks(&mut self) {
         let Folders { busy, queued, running, threads, ended, .. } = &mut self.folders;
         for ((log_dir, removes), tasks) in std::mem::take(queued) {
-            let needs_room = self.broker.partitions.dirs[log_dir].space.is_nearly_full()
+            let needs_headroom = self.broker.partitions.dirs[log_dir].space.is_nearly_full()
                 && tasks.iter().any(|(_, task)| matches!(task, DiskTask::Create(..)));
-            let lane = (log_dir, removes || needs_room);
-            let count = if removes || needs_room { 1 } else { CREATORS };
+            let lane = (log_dir, removes || needs_headroom);
+            let count = if removes || needs_headroom { 1 } else { CREATORS };
             let threads = threads.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(count)));
             let place = (log_dir, Arc::clone(threads));
             running.spawn(disk_tasks::run(Arc::clone(&self.broker), place, tasks));

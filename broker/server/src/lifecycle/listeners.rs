@@ -32,7 +32,7 @@ use crate::net::provider;
 use crate::net::tls::ServerTls;
 use crate::scheduling::limit_refusals::LimitRefusals;
 use crate::scheduling::throttle::Throttle;
-use crate::scheduling::{Accounts, FairScheduler};
+use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::telemetry::Metrics;
 
 /// The budget of the clients that have not logged in, in bytes. Most logins are too small to be charged.
@@ -226,7 +226,7 @@ fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
 
 fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
-    let reserve = Accounts::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
+    let reserve = MemoryPools::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
     let admission =
         Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone(), reserve));
     Arc::new(move |peer| {
@@ -304,7 +304,7 @@ struct SharedResources {
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
     limits: Limits,
-    logins: Arc<Accounts>,
+    logins: Arc<MemoryPools>,
     scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
     refusals: Arc<LimitRefusals>,
@@ -318,7 +318,7 @@ impl SharedResources {
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
         broker.connections.get_or_init(|| Arc::clone(&resources.counts));
-        let refusals = Arc::clone(broker.accounts.refusals());
+        let refusals = Arc::clone(broker.memory_pools.refusals());
         let (scheduler, broker) = (Arc::clone(&broker.scheduler), Arc::clone(broker));
         let delay = move |from| {
             let now = broker.platform.clock.instant();
@@ -357,7 +357,7 @@ impl SharedResources {
             first_request: network.connection_first_request_timeout,
             request: network.connection_stall_timeout,
         };
-        let logins = Accounts::new(LOGINS_BYTES, Arc::clone(metrics));
+        let logins = MemoryPools::new(LOGINS_BYTES, Arc::clone(metrics));
         let scheduler = FairScheduler::for_runtime();
         let accept_delay = at_once();
         Self {

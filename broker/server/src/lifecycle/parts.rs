@@ -20,7 +20,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{Accounts, FairScheduler, StoredState, Unpacking};
+use crate::scheduling::{FairScheduler, MemoryPools, StoredState, Unpacking};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
@@ -55,8 +55,8 @@ impl Parts {
         let node_id = config.cluster.node_id;
         let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
         let budget = config.network.client_memory(platform.memory_bytes);
-        let accounts = Accounts::new(budget, Arc::clone(&metrics));
-        let stored_state = StoredState::new(&accounts);
+        let memory_pools = MemoryPools::new(budget, Arc::clone(&metrics));
+        let stored_state = StoredState::new(&memory_pools);
         let services = logs::Services {
             node_id,
             platform: platform.clone(),
@@ -83,10 +83,10 @@ impl Parts {
             cluster_id,
             settings,
             controller,
-            accounts,
+            memory_pools,
             stored_state,
             scheduler: FairScheduler::for_runtime(),
-            reserve: Accounts::new(budget, Arc::clone(&metrics)),
+            reserve: MemoryPools::new(budget, Arc::clone(&metrics)),
             connections: OnceLock::new(),
             peers,
             partitions,

@@ -17,7 +17,7 @@ use super::by_dir::ByDir;
 use super::damage::read_checks::Scrutiny;
 use super::dirs::LogDirId;
 use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
-use super::producer_charges::ProducerCharges;
+use super::producer_reservations::ProducerReservations;
 pub use super::registry::{HostedTopic, Registry, Topics};
 use super::remote::upload::UploadProgress;
 use super::space::cleaner::Oversized;
@@ -58,7 +58,7 @@ pub struct HostedPartition {
     poisoned: AtomicBool,
     pub(super) doubt: Mutex<Option<Doubt>>,
     pub(crate) scrutiny: Mutex<Scrutiny>,
-    pub(crate) producer_charges: Mutex<ProducerCharges>,
+    pub(crate) producer_reservations: Mutex<ProducerReservations>,
     pub(super) oversized: Oversized,
     /// True if the cleaner has warned that its history prevents its compaction.
     pub(super) has_history_warning: AtomicBool,
@@ -197,7 +197,7 @@ impl HostedPartition {
             poisoned: AtomicBool::new(false),
             doubt: Mutex::default(),
             scrutiny: Mutex::default(),
-            producer_charges: Mutex::default(),
+            producer_reservations: Mutex::default(),
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
             probed: Mutex::default(),
@@ -317,7 +317,7 @@ impl HostedPartition {
         }
         drop(counts);
         self.release_waiters(Patience::Brief);
-        *self.producer_charges.lock() = ProducerCharges::default();
+        *self.producer_reservations.lock() = ProducerReservations::default();
     }
 
     /// Waits until no thread holds the lock of the retired partition.

@@ -15,7 +15,7 @@ use tracing::warn;
 
 use super::Partitions;
 use super::hosted::{HostedPartition, Partition};
-use super::producer_charges::PRODUCER_BYTES;
+use super::producer_reservations::PRODUCER_BYTES;
 use crate::scheduling::Tenant;
 
 /// The pause between two rounds.
@@ -51,7 +51,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 }
 
 impl Partitions {
-    /// Releases the charges and the snapshots of producers that a locked partition has just
+    /// Releases the reservations and the snapshots of producers that a locked partition has just
     /// forgotten. Blocks.
     pub(super) fn settle_producers(
         &self,
@@ -68,13 +68,13 @@ impl Partitions {
         }
         let now = self.services.platform.clock.instant();
         let stored = &self.services.stored_state;
-        hosted.producer_charges.lock().settle(stored, log.producers(), forgotten > 0, now);
+        hosted.producer_reservations.lock().settle(stored, log.producers(), forgotten > 0, now);
     }
 
     fn evict_producers(&self, tenants: &BTreeSet<Tenant>) {
         let mut by_tenant: BTreeMap<&Tenant, Vec<Arc<HostedPartition>>> = BTreeMap::new();
         for hosted in self.registry.partitions() {
-            for payer in hosted.producer_charges.lock().payers() {
+            for payer in hosted.producer_reservations.lock().payers() {
                 if let Some(tenant) = tenants.get(payer.tenant()) {
                     by_tenant.entry(tenant).or_default().push(Arc::clone(&hosted));
                 }
@@ -89,7 +89,7 @@ impl Partitions {
 
     fn evict_stage(&self, tenant: &Tenant, partitions: &[Arc<HostedPartition>], stage: &Stage) {
         let stored = &self.services.stored_state;
-        let usage = stored.usage(&stored.account(tenant));
+        let usage = stored.usage(&stored.memory_pool(tenant));
         if !usage.reaches(stage.from_percent) {
             return;
         }
@@ -99,7 +99,7 @@ impl Partitions {
         let now = self.services.peers.date();
         let evictable = |hosted: &HostedPartition, partition: &Partition| {
             let producers = partition.log().producers();
-            let ids = hosted.producer_charges.lock().paid_by(tenant, producers);
+            let ids = hosted.producer_reservations.lock().paid_by(tenant, producers);
             stage.evictable(&ids, producers, now)
         };
 

@@ -20,7 +20,7 @@ use super::space::retention::manage_space;
 /// The interval at which idle logs release the memory and files that they do not need.
 const COOLING: Duration = Duration::from_secs(30);
 
-/// The maximum number of producers that one partition tracks. It bounds the work under its lock; accounts bound the memory.
+/// The maximum number of producers that one partition tracks. It bounds the work under its lock; memory pools bound the memory.
 const PRODUCERS_MAX: usize = 100_000;
 
 /// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
@@ -114,7 +114,7 @@ impl Partitions {
                 hosted.note_change();
             }
             self.settle_producers(hosted, partition.unnoticed(), forgotten);
-            if !hosted.producer_charges.lock().has_refusal() {
+            if !hosted.producer_reservations.lock().has_refusal() {
                 let expiry = partition.log().producers().next_expiry(expiration_ms);
                 visit.end(expiry.into_iter().chain(traffic_expiry).min());
             }

@@ -28,11 +28,11 @@ pub(super) const RESERVE_PER_IP_MAX: usize = 64;
 
 /// The connections of the reserve, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Reserve(Vec<Arc<Reservation>>);
+pub(super) struct Reserve(Vec<Arc<ReservedSlot>>);
 
 /// The place of one connection in the reserve.
 #[derive(Debug)]
-pub(super) struct Reservation {
+pub(super) struct ReservedSlot {
     ip: IpAddr,
     has_passed_probation: AtomicBool,
     eviction: Notify,
@@ -40,10 +40,10 @@ pub(super) struct Reservation {
 
 impl Reserve {
     /// Adds a connection. If the reserve is full, the address that has the most loses one.
-    pub(super) fn add(&mut self, ip: IpAddr) -> Arc<Reservation> {
+    pub(super) fn add(&mut self, ip: IpAddr) -> Arc<ReservedSlot> {
         let mut counts = BTreeMap::from([(ip, 0)]);
-        for reservation in &self.0 {
-            *counts.entry(reservation.ip).or_default() += 1;
+        for reserved_slot in &self.0 {
+            *counts.entry(reserved_slot.ip).or_default() += 1;
         }
         if counts[&ip] >= RESERVE_PER_IP_MAX {
             self.evict_one_of(ip);
@@ -51,18 +51,18 @@ impl Reserve {
             let largest = counts.iter().max_by_key(|(_, count)| **count);
             self.evict_one_of(*largest.expect("the map has the new address").0);
         }
-        let reservation = Arc::new(Reservation {
+        let reserved_slot = Arc::new(ReservedSlot {
             ip,
             has_passed_probation: AtomicBool::new(false),
             eviction: Notify::new(),
         });
-        self.0.push(Arc::clone(&reservation));
-        reservation
+        self.0.push(Arc::clone(&reserved_slot));
+        reserved_slot
     }
 
     /// Removes a connection that has ended.
-    pub(super) fn remove(&mut self, reservation: &Arc<Reservation>) {
-        self.0.retain(|other| !Arc::ptr_eq(other, reservation));
+    pub(super) fn remove(&mut self, reserved_slot: &Arc<ReservedSlot>) {
+        self.0.retain(|other| !Arc::ptr_eq(other, reserved_slot));
     }
 
     /// Evicts the oldest connection on probation, so that a flood of silent ones spares the
@@ -75,7 +75,7 @@ impl Reserve {
     }
 }
 
-impl Reservation {
+impl ReservedSlot {
     /// Returns whether the connection may send this request. Its first one ends the probation.
     pub(super) fn serves(&self, request: &Bytes) -> bool {
         let mut frame = request.clone();

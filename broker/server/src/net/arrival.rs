@@ -1,4 +1,4 @@
-//! The progress of a large request, for which the tenant has reserved room.
+//! The progress of a large request, for which the tenant has reserved headroom.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use tokio::time::Instant;
 /// The minimum transfer rate of a request.
 pub(super) const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 
-/// The time within which a request must arrive. A larger one keeps more room from others, so it needs a higher rate.
+/// The time within which a request must arrive. A larger one keeps more headroom from others, so it needs a higher rate.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The time by which a request may fall behind its rate.
@@ -39,7 +39,7 @@ impl Arrival {
         self.on_time_until = now;
     }
 
-    /// Returns whether it arrives too slowly to keep its room from others.
+    /// Returns whether it arrives too slowly to keep its headroom from others.
     pub(super) fn is_late(&self, now: Instant) -> bool {
         self.on_time_until + LAG_MAX <= now
     }

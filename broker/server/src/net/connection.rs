@@ -9,16 +9,16 @@
 //!
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
 //! - The tenant pays for the whole of a large request before it is read, for any request before it is decoded, and for a response until it
-//!   is sent ([`Holdings`]). Without room, the connection pauses, and no deadline runs meanwhile except that of a login.
-//! - A large request that arrives too slowly ([`Arrival`]) closes its connection if another tenant waits for room.
-//! - A response that may be far larger than its request is kept only if the tenant has room for it ([`Query`]).
+//!   is sent ([`ConnectionMemory`]). Without headroom, the connection pauses, and no deadline runs meanwhile except that of a login.
+//! - A large request that arrives too slowly ([`Arrival`]) closes its connection if another tenant waits for headroom.
+//! - A response that may be far larger than its request is kept only if the tenant has headroom for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
-//!   If it is large, has no permit, and its tenant's other responses had taken all room before, the connection is closed instead.
+//!   If it is large, has no permit, and its tenant's other responses had taken all headroom before, the connection is closed instead.
 //! - A connection beyond a limit on connections serves only the admin commands of `sapwood`.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share session holds locks. A connection
 //!   without a first request, or with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that
-//!   holds memory beyond its tenant's room.
+//!   holds memory beyond its tenant's headroom.
 
 mod buffer;
 mod review;
@@ -36,7 +36,7 @@ use tokio::time::{Instant, Sleep};
 
 use super::arrival::{Arrival, BYTES_PER_SECOND_MIN};
 pub(crate) use super::closed::Closed;
-use super::holdings::{ALLOWANCE, Holdings, SMALL_ALLOWANCE};
+use super::connection_memory::{ALLOWANCE, ConnectionMemory, SMALL_ALLOWANCE};
 use super::in_flight::InFlight;
 pub(crate) use super::limits::Limits;
 use super::outbox::Outbox;
@@ -47,7 +47,7 @@ use platform::watch;
 
 use crate::api::RawResponse;
 use crate::api::cost::{self, Growth};
-use crate::scheduling::Account;
+use crate::scheduling::MemoryPool;
 use crate::telemetry::ListenerMetrics;
 
 /// The maximum number of requests of one connection that may wait for their responses.
@@ -65,7 +65,7 @@ const SMALL_REQUEST: usize = 4 << 10;
 /// A request is copied out of a large buffer that is this many times its size, because it would keep all of it alive.
 const BUFFER_SHARE_MIN: usize = 16;
 
-/// The interval at which a connection that holds responses or a charge is checked.
+/// The interval at which a connection that holds responses or a reservation is checked.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
@@ -79,17 +79,17 @@ pub(crate) struct Connection<S> {
     limits: Limits,
     frames: FrameDecoder,
     permit: ConnectionPermit,
-    memory: Holdings,
+    memory: ConnectionMemory,
     /// The size of the receive buffer that the tenant has been granted.
     buffer_bytes: usize,
-    /// The large request that is arriving, once its room is reserved.
+    /// The large request that is arriving, once its headroom is reserved.
     arrival: Option<Arrival>,
-    /// True while the next request has no room.
+    /// True while the next request has no headroom.
     is_paused: bool,
-    /// A complete request that waits for room, and its cost.
+    /// A complete request that waits for headroom, and its cost.
     delayed: Option<(Bytes, usize)>,
     query: Query,
-    /// The time of the next review, while the connection holds responses or a charge.
+    /// The time of the next review, while the connection holds responses or a reservation.
     review_at: Option<Instant>,
     /// The time at which this connection must yield to others.
     turn_ends: Instant,
@@ -119,7 +119,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         requests: Box<dyn RequestHandler + Send>,
         limits: Limits,
         permit: ConnectionPermit,
-        logins: Account,
+        logins: MemoryPool,
         metrics: Arc<ListenerMetrics>,
         shutdown: watch::Receiver<bool>,
     ) -> Self {
@@ -127,14 +127,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let due = now + limits.first_request;
         let allowance = if permit.has_full_allowance() { ALLOWANCE } else { SMALL_ALLOWANCE };
         let frame_limits = limits.frames(requests.is_authenticated());
-        let frames = FrameDecoder::with_first_room(frame_limits, SMALL_BUFFER.min(allowance));
+        let frames = FrameDecoder::with_initial_capacity(frame_limits, SMALL_BUFFER.min(allowance));
         Self {
             stream,
             requests,
             limits,
             frames,
             permit,
-            memory: Holdings::new(logins, allowance),
+            memory: ConnectionMemory::new(logins, allowance),
             buffer_bytes: 0,
             arrival: None,
             is_paused: false,
@@ -197,7 +197,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.settle();
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
-                // The outbox has room again. Collect the remaining responses now: those that are already complete will not wake this task.
+                // The outbox has headroom again. Collect the remaining responses now: those that are already complete will not wake this task.
                 Poll::Ready(Ok(())) if is_full => continue,
                 Poll::Ready(Ok(())) | Poll::Pending => {}
             }
@@ -239,9 +239,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.in_flight.response_bytes() + self.outbox.held_bytes()
     }
 
-    /// Brings the charges up to date.
+    /// Brings the reservations up to date.
     fn settle(&mut self) {
-        // A query keeps its room while it waits for its permit.
+        // A query keeps its headroom while it waits for its permit.
         let granted = self.delayed.as_ref().filter(|_| self.query.is_queued());
         let requests = self.buffer_bytes
             + self.in_flight.request_bytes()
@@ -249,15 +249,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.memory.settle(requests, self.response_bytes(), &*self.requests);
     }
 
-    /// Charges this many bytes besides the requests in flight. If it returns `false`, either room or the end of those requests wakes `cx`.
-    fn poll_room(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
+    /// Charges this many bytes besides the requests in flight. If it returns `false`, either headroom or the end of those requests wakes `cx`.
+    fn poll_headroom(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         let bytes = bytes + self.in_flight.request_bytes();
-        let has_room = match self.is_busy() {
+        let has_headroom = match self.is_busy() {
             // Even a small request must wait, because its handler may add a large cost afterwards.
             true => !self.memory.is_contended() && self.memory.try_grow(bytes, &*self.requests),
             false => self.memory.poll_grow(bytes, &*self.requests, cx),
         };
-        if !has_room {
+        if !has_headroom {
             self.memory.note_pause();
         } else if self.is_paused {
             // The pause was not the client's fault, so its deadlines start again.
@@ -266,8 +266,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 self.begin_request();
             }
         }
-        self.is_paused = !has_room;
-        has_room
+        self.is_paused = !has_headroom;
+        has_headroom
     }
 
     /// Charges a request, and returns the source of its response's size. Returns `None` if it must wait; then `cx` is woken later.
@@ -277,7 +277,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         bytes: usize,
         cx: &mut Context<'_>,
     ) -> Option<Growth> {
-        if !self.poll_room(bytes, cx) {
+        if !self.poll_headroom(bytes, cx) {
             self.query.release_permit();
             return None;
         }
@@ -287,7 +287,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             _ if !self.in_flight.is_empty() => false,
             Growth::WithMetadata => true,
             Growth::WithState => {
-                self.query.poll_permit(self.memory.account(&*self.requests), cx).is_ready()
+                self.query.poll_permit(self.memory.memory_pool(&*self.requests), cx).is_ready()
             }
         };
         may_start.then_some(growth)
@@ -324,7 +324,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 None => {
                     self.in_flight.pop_front();
                     self.deliver(complete);
-                    if let Some(permit) = self.requests.take_overcommit() {
+                    if let Some(permit) = self.requests.take_oversize_permit() {
                         self.outbox.hold(permit);
                     }
                     self.pause();
@@ -334,12 +334,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         false
     }
 
-    /// Moves a response to the outbox. If it answers a query and the tenant has no room for it, the query waits for that room instead.
+    /// Moves a response to the outbox. If it answers a query and the tenant has no headroom for it, the query waits for that headroom instead.
     fn deliver(&mut self, response: Vec<Bytes>) {
         if let Some((request, cost)) = self.query.finish() {
             let size = response.iter().map(Bytes::len).sum::<usize>();
             let fits = size <= self.memory.allowance()
-                || self.memory.is_overdrawn()
+                || self.memory.is_overcommitted()
                 || self.memory.try_grow(self.buffer_bytes + size, &*self.requests);
             if !fits {
                 self.buffer_bytes = self.buffer_bytes.max(request.len());
@@ -397,8 +397,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 return Ok(any);
             };
-            if let Some(reservation) = self.permit.reservation()
-                && !reservation.serves(&request)
+            if let Some(reserved_slot) = self.permit.reserved_slot()
+                && !reserved_slot.serves(&request)
             {
                 return Err(Closed::OverLimit);
             }
@@ -414,7 +414,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             any = true;
             self.has_sent_request = true;
             let is_first_login =
-                !self.requests.is_authenticated() && self.requests.account().is_none();
+                !self.requests.is_authenticated() && self.requests.memory_pool().is_none();
             let query = (growth != Growth::Bounded).then(|| request.clone());
             // The guess for a small request gives way to the cost that its handler has measured.
             let is_guess = query.is_none() && request.len() <= SMALL_REQUEST;
@@ -433,7 +433,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 (response, Some(request)) => {
                     self.query.begin(request, cost);
                     self.in_flight.push(response, cost);
-                    // A response without room must be dropped before other connections build theirs.
+                    // A response without headroom must be dropped before other connections build theirs.
                     self.collect_responses(cx);
                 }
                 (RawResponse::Nothing, None) => {}
@@ -461,7 +461,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if self.buffer_bytes > ALLOWANCE.max(request.len() * BUFFER_SHARE_MIN) {
             request = Bytes::copy_from_slice(&request);
         }
-        // Without its spare buffer, a connection repays an overdraft when this request ends.
+        // Without its spare buffer, a connection repays an overcommit when this request ends.
         let is_spare = self.frames.reserved() > ALLOWANCE && self.frames.buffered() <= ALLOWANCE;
         if is_spare && self.memory.is_contended() {
             self.frames.shrink();
@@ -532,7 +532,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
-            // The broker holds the request up: it has no room, or it is a query that waits for its turn.
+            // The broker holds the request up: it has no headroom, or it is a query that waits for its turn.
             Some(_) if (self.is_paused || self.delayed.is_some()) && self.outbox.is_empty() => {
                 Ok(idle_at.min(now + self.limits.request))
             }

@@ -19,7 +19,7 @@ use super::connection::RequestHandler;
 use crate::access::LoginThrottle;
 use crate::access::auth::{Authorizer, Requester, Session};
 use crate::api::{BrokerHandle, ClientConnection, Dispatcher, RawResponse, log_in_node};
-use crate::scheduling::{Account, Accounts};
+use crate::scheduling::{MemoryPool, MemoryPools};
 
 /// Handles the requests of one connection.
 pub(crate) struct ControllerHandler {
@@ -42,12 +42,16 @@ pub(crate) struct NodeAdmission {
     /// Throttles logins until the node has joined a cluster.
     logins: LoginThrottle,
     /// The memory of the controller listeners, which clients cannot use up.
-    reserve: Arc<Accounts>,
+    reserve: Arc<MemoryPools>,
     platform: Platform,
 }
 
 impl NodeAdmission {
-    pub(crate) fn new(config: &BrokerConfig, platform: Platform, reserve: Arc<Accounts>) -> Self {
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        platform: Platform,
+        reserve: Arc<MemoryPools>,
+    ) -> Self {
         let is_trusted = config.authorization.trusts_anonymous_nodes();
         let open = config.cluster.listeners.iter().filter(|listener| {
             let facts = listener.facts(true);
@@ -111,7 +115,7 @@ impl RequestHandler for ControllerHandler {
         }
     }
 
-    fn account(&self) -> Option<Account> {
+    fn memory_pool(&self) -> Option<MemoryPool> {
         self.peer.has_logged_in().then(|| self.admission.reserve.of(&self.peer.tenant()))
     }
 
@@ -188,7 +192,7 @@ mod tests {
             RaftHost::start(AnyDisk::OS, options, deps).await.expect("the metadata log opens");
         let peer =
             ClientConnection::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
-        let reserve = Accounts::new(1 << 20, Arc::default());
+        let reserve = MemoryPools::new(1 << 20, Arc::default());
         let admission =
             Arc::new(NodeAdmission::new(&BrokerConfig::default(), Platform::system(), reserve));
         let served = serve_with(

@@ -20,7 +20,7 @@ use super::tls::ServerTls;
 use crate::access::auth::{ListenerAuth, PrincipalCell};
 use crate::api::ClientConnection;
 use crate::scheduling::limit_refusals::{LimitRefusals, Usage};
-use crate::scheduling::{Accounts, FairScheduler, Tenant};
+use crate::scheduling::{FairScheduler, MemoryPools, Tenant};
 use crate::telemetry::ListenerMetrics;
 use crate::telemetry::choices::RefuseReason;
 
@@ -45,7 +45,7 @@ pub(crate) struct Shared {
     pub(crate) handlers: HandlerFactory,
     pub(crate) limits: Limits,
     /// The budget of the clients that have not logged in.
-    pub(crate) logins: Arc<Accounts>,
+    pub(crate) logins: Arc<MemoryPools>,
     pub(crate) scheduler: Arc<FairScheduler>,
     /// True for the inter-broker listener, if clients have another one.
     pub(crate) is_inter_broker: bool,
@@ -181,7 +181,7 @@ pub(crate) fn spawn_connection<S>(
         if !delay.is_zero() {
             drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
         }
-        let reservation = permit.reservation().cloned();
+        let reserved_slot = permit.reserved_slot().cloned();
         let connection = Connection::new(
             stream,
             requests,
@@ -194,11 +194,11 @@ pub(crate) fn spawn_connection<S>(
         let closed = {
             let serving = pin!(connection.serve());
             let served = scheduler.serve(origin, serving);
-            match reservation {
+            match reserved_slot {
                 None => served.await,
-                Some(reservation) => tokio::select! {
+                Some(reserved_slot) => tokio::select! {
                     biased;
-                    () = reservation.evicted() => Closed::OverLimit,
+                    () = reserved_slot.evicted() => Closed::OverLimit,
                     closed = served => closed,
                 },
             }

@@ -2,16 +2,16 @@
 //!
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
 //! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
-//! unsent responses, `holdings` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
+//! unsent responses, `memory` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
 //! `arrival` times a large request.
 
 mod admin_reserve;
 mod arrival;
 mod closed;
 pub(crate) mod connection;
+mod connection_memory;
 pub(crate) mod controllers;
 mod expiry;
-mod holdings;
 mod in_flight;
 mod limits;
 pub(crate) mod listener;

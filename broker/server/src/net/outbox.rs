@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes};
 use tokio::io::AsyncWrite;
 
-use crate::scheduling::OvercommitPermit;
+use crate::scheduling::OversizePermit;
 
 /// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
 const SLICES_PER_WRITE: usize = 32;
@@ -31,8 +31,8 @@ pub(super) struct Outbox {
     detached: usize,
     /// True if the stream may still buffer some of the written bytes, as TLS does.
     is_held: bool,
-    /// The permits of responses beyond the room, each with the bytes up to the end of its response.
-    permits: Vec<(usize, OvercommitPermit)>,
+    /// The permits of responses beyond the headroom, each with the bytes up to the end of its response.
+    permits: Vec<(usize, OversizePermit)>,
 }
 
 impl Outbox {
@@ -44,14 +44,14 @@ impl Outbox {
     }
 
     /// Keeps a permit until everything that has been pushed is sent.
-    pub(super) fn hold(&mut self, permit: OvercommitPermit) {
+    pub(super) fn hold(&mut self, permit: OversizePermit) {
         if self.bytes > 0 {
             self.permits.push((self.bytes, permit));
         }
     }
 
     /// Returns the permits of the unsent responses.
-    pub(super) fn permits(&self) -> impl Iterator<Item = &OvercommitPermit> {
+    pub(super) fn permits(&self) -> impl Iterator<Item = &OversizePermit> {
         self.permits.iter().map(|(_, permit)| permit)
     }
 

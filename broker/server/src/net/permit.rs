@@ -8,18 +8,18 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use protocol::extension::Limit;
 
-use super::admin_reserve::{RESERVE_PER_IP_MAX, Reservation, Reserve};
+use super::admin_reserve::{RESERVE_PER_IP_MAX, Reserve, ReservedSlot};
 use crate::scheduling::Tenant;
 use crate::scheduling::limit_refusals::Usage;
 
-/// The memory of a slot: what a connection with a small allowance can hold without a charge, with
+/// The memory of a slot: what a connection with a small allowance can hold without a reservation, with
 /// its socket in the kernel.
 const SLOT_BYTES: usize = 40 << 10;
 
 /// The slots of a connection with TLS, which can fill the buffers of its session.
 pub(super) const TLS_SLOTS: usize = 3;
 
-/// The memory that a connection with a full allowance can hold without a charge.
+/// The memory that a connection with a full allowance can hold without a reservation.
 const FULL_ALLOWANCE_BYTES: usize = 192 << 10;
 
 /// The file descriptors that every broker needs, for its listeners, its journal and its runtime.
@@ -89,7 +89,7 @@ pub(crate) struct ConnectionPermit {
     ip: IpAddr,
     /// The slots that it takes; 0 in the reserve.
     slots: usize,
-    reservation: Option<Arc<Reservation>>,
+    reserved_slot: Option<Arc<ReservedSlot>>,
     has_full_allowance: bool,
 }
 
@@ -137,14 +137,14 @@ impl ConnectionCounts {
         counts.slots += slots;
         counts.full_allowances += usize::from(has_full_allowance);
         let counts = Arc::clone(self);
-        Ok(ConnectionPermit { counts, ip, slots, reservation: None, has_full_allowance })
+        Ok(ConnectionPermit { counts, ip, slots, reserved_slot: None, has_full_allowance })
     }
 
     /// Admits a connection to the reserve.
     pub(super) fn enter_reserve(self: &Arc<Self>, ip: IpAddr) -> ConnectionPermit {
-        let reservation = Some(self.counts.lock().reserve.add(ip));
+        let reserved_slot = Some(self.counts.lock().reserve.add(ip));
         let counts = Arc::clone(self);
-        ConnectionPermit { counts, ip, slots: 0, reservation, has_full_allowance: false }
+        ConnectionPermit { counts, ip, slots: 0, reserved_slot, has_full_allowance: false }
     }
 
     /// Returns the limits of which most is used, each with the address that has the most.
@@ -221,11 +221,11 @@ impl ByAddress {
 
 impl ConnectionPermit {
     /// Returns its place in the reserve, if the connection exceeds a limit.
-    pub(super) fn reservation(&self) -> Option<&Arc<Reservation>> {
-        self.reservation.as_ref()
+    pub(super) fn reserved_slot(&self) -> Option<&Arc<ReservedSlot>> {
+        self.reserved_slot.as_ref()
     }
 
-    /// Returns whether the connection may hold more than a few kilobytes without a charge.
+    /// Returns whether the connection may hold more than a few kilobytes without a reservation.
     pub(super) fn has_full_allowance(&self) -> bool {
         self.has_full_allowance
     }
@@ -235,7 +235,7 @@ impl ConnectionPermit {
         let limits = (self.counts.limits)(self.ip);
         let counts = self.counts.counts.lock();
         // The logs may need half of the file descriptors.
-        self.reservation.is_some()
+        self.reserved_slot.is_some()
             || is_scarce(counts.ordinary.total, limits.total.min(limits.files / 2))
             || is_scarce(counts.slots, limits.slots())
             || is_scarce(counts.ordinary.of(self.ip), limits.per_ip)
@@ -245,8 +245,8 @@ impl ConnectionPermit {
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut counts = self.counts.counts.lock();
-        if let Some(reservation) = &self.reservation {
-            counts.reserve.remove(reservation);
+        if let Some(reserved_slot) = &self.reserved_slot {
+            counts.reserve.remove(reserved_slot);
         } else {
             counts.ordinary.remove(self.ip);
             counts.slots -= self.slots;

@@ -1,14 +1,14 @@
 //! The query of a connection: a request that only reads, and whose response may be far larger than itself.
 //!
-//! The size of that response is known only once it is built. If the tenant has no room for it then, the connection drops it, waits for
-//! that much room, and handles the request again. A query therefore runs alone on its connection, so that no later request overtakes it.
+//! The size of that response is known only once it is built. If the tenant has no headroom for it then, the connection drops it, waits for
+//! that much headroom, and handles the request again. A query therefore runs alone on its connection, so that no later request overtakes it.
 
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use crate::scheduling::{Account, QueryPermit};
+use crate::scheduling::{MemoryPool, QueryPermit};
 
 /// The query in progress, or the wait for its permit.
 #[derive(Default)]
@@ -21,8 +21,12 @@ pub(super) struct Query {
 
 impl Query {
     /// Waits until the tenant may start another query.
-    pub(super) fn poll_permit(&mut self, account: Account, cx: &mut Context<'_>) -> Poll<()> {
-        let queued = self.queued.get_or_insert_with(|| Box::pin(account.query_permit()));
+    pub(super) fn poll_permit(
+        &mut self,
+        memory_pool: MemoryPool,
+        cx: &mut Context<'_>,
+    ) -> Poll<()> {
+        let queued = self.queued.get_or_insert_with(|| Box::pin(memory_pool.query_permit()));
         self.permit = Some(ready!(queued.as_mut().poll(cx)));
         self.queued = None;
         Poll::Ready(())

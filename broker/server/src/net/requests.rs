@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::api::cost::Growth;
 use crate::api::{ClientConnection, Dispatcher, RawResponse};
-use crate::scheduling::{Account, OvercommitPermit};
+use crate::scheduling::{MemoryPool, OversizePermit};
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
@@ -18,8 +18,8 @@ pub(crate) trait RequestHandler {
         true
     }
 
-    /// Returns the account that pays for the connection, or `None` until the client has logged in.
-    fn account(&self) -> Option<Account> {
+    /// Returns the memory pool that pays for the connection, or `None` until the client has logged in.
+    fn memory_pool(&self) -> Option<MemoryPool> {
         None
     }
 
@@ -34,7 +34,7 @@ pub(crate) trait RequestHandler {
     }
 
     /// Returns the permit of the waiting response that has just completed, if it needs one.
-    fn take_overcommit(&mut self) -> Option<OvercommitPermit> {
+    fn take_oversize_permit(&mut self) -> Option<OversizePermit> {
         None
     }
 
@@ -62,15 +62,15 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
         self.1.login.is_accepted()
     }
 
-    fn account(&self) -> Option<Account> {
-        self.1.has_logged_in().then(|| self.0.account(&self.1))
+    fn memory_pool(&self) -> Option<MemoryPool> {
+        self.1.has_logged_in().then(|| self.0.memory_pool(&self.1))
     }
 
     fn take_cost(&mut self) -> usize {
         std::mem::take(&mut self.1.request_cost)
     }
 
-    fn take_overcommit(&mut self) -> Option<OvercommitPermit> {
+    fn take_oversize_permit(&mut self) -> Option<OversizePermit> {
         self.1.permit_slot.take()
     }
 

@@ -39,9 +39,11 @@ impl Connections {
     /// Adds a connection, and closes those that are no longer worth keeping.
     pub(super) fn insert(&self, key: Key, connection: Arc<Connection>) {
         let mut all = self.0.lock();
-        let has_room = all.len() < KEPT_MAX;
+        let has_headroom = all.len() < KEPT_MAX;
         all.retain(|(.., lane), known| {
-            *lane == Lane::Shared || Arc::strong_count(known) > 1 || (has_room && !known.is_spent())
+            *lane == Lane::Shared
+                || Arc::strong_count(known) > 1
+                || (has_headroom && !known.is_spent())
         });
         all.insert(key, connection);
     }

@@ -34,8 +34,8 @@ use super::partition::SharePartition;
 use crate::Broker;
 use crate::coordinators::share_calls;
 use crate::peers::Lane;
-use crate::scheduling::OverdraftLimit;
-use crate::telemetry::choices::Holding;
+use crate::scheduling::OvercommitLimit;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
@@ -61,7 +61,7 @@ enum Progress {
 pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
     let mut images = broker.controller.subscribe();
     let mut changed = share.changed.subscribe();
-    let account = share.account();
+    let memory_pool = share.memory_pool();
     let mut failures = 0_u32;
     let mut oversized = Oversized::default();
     loop {
@@ -80,7 +80,7 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
             }
             continue;
         }
-        let turn = account.letter_turn().await;
+        let turn = memory_pool.dead_letter_permit().await;
         drop(images.borrow_and_update());
         oversized.review(broker, share);
         let first = |window: &mut Window| pending(window, &oversized).take(RECORDS_MAX).collect();
@@ -172,8 +172,8 @@ async fn write(
             // Waiting for another tenant or for the store does not count as a failure, so it never drops a letter.
             None => return Ok(Progress::Done(0)),
         };
-    // A quota can delay the write. Without room, the tenant's other letters wait for it, so that such batches cannot add up.
-    let _turn = (share.account().room_for_records() == 0).then_some(turn);
+    // A quota can delay the write. Without headroom, the tenant's other letters wait for it, so that such batches cannot add up.
+    let _turn = (share.memory_pool().headroom_for_records() == 0).then_some(turn);
     produce(broker, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
     share.metrics.dead_letters_without_content.add(missing.len() as u64);
@@ -185,21 +185,21 @@ async fn write(
 }
 
 /// Returns a batch with the first letters, or the excess of the first one. The batch is charged until it is dropped. Returns `None` if
-/// the reservation has kept the overdraft from another tenant for too long, or the object store has not delivered the records.
+/// the reservation has kept the overcommit from another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
     letters: &[Letter],
     terms: Terms,
 ) -> Result<Option<Result<LetterBatch, Excess>>, String> {
-    let account = share.account();
+    let memory_pool = share.memory_pool();
     let first = letters[0].0;
-    let mut reserved = account.charge(Holding::Requests, 0);
+    let mut reserved = memory_pool.reserve(MemoryCategory::Requests, 0);
     let originals = if terms.copies {
         let offsets = letters.iter().map(|letter| letter.0).collect();
         let bytes = Originals::bytes_to_read(broker, share);
         poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
-        let limit = OverdraftLimit::of(&reserved);
+        let limit = OvercommitLimit::of(&reserved);
         let read = Box::pin(Originals::read(broker, share, offsets, &mut reserved));
         let Some(originals) = limit.run(read).await else { return Ok(None) };
         let Some(originals) = originals? else {
@@ -215,18 +215,19 @@ async fn prepare_batch(
     // The batch exists twice while it is compressed.
     let needed = originals.bytes + 2 * originals.bytes.max(terms.shared_bytes_max());
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
-    let limit = OverdraftLimit::of(&reserved);
+    let limit = OvercommitLimit::of(&reserved);
     let source = Arc::clone(share);
     let now = broker.date();
     let build = move || {
         let mut content_at = originals.into_contents();
         let letters = letters.iter().map(|it| (*it, terms.copies.then(|| content_at(it.0))));
         let batch = LetterBatch::build(&source, letters, &terms, now)?;
-        // The reservation may be the broker's only overdraft, which must not wait for the topic. So it ends with this job.
-        let charge = reserved.account().charge(Holding::Requests, batch.bytes.len());
-        Ok(LetterBatch { bytes: charge.attach(batch.bytes), ..batch })
+        // The reservation may be the broker's only overcommit, which must not wait for the topic. So it ends with this job.
+        let reservation =
+            reserved.memory_pool().reserve(MemoryCategory::Requests, batch.bytes.len());
+        Ok(LetterBatch { bytes: reservation.attach(batch.bytes), ..batch })
     };
-    let job = Box::pin(broker.records.decompressions.run(account.tenant(), build));
+    let job = Box::pin(broker.records.decompressions.run(memory_pool.tenant(), build));
     match limit.run(job).await {
         Some(Ok(batch)) => Ok(Some(Ok(batch))),
         Some(Err(Unbuilt::TooLarge(excess))) if !terms.drops => Ok(Some(Err(excess))),

@@ -120,12 +120,12 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         Listing::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
         Listing::Search { search, .. } if has_history => {
             drop(search);
-            let account = share.account();
+            let memory_pool = share.memory_pool();
             let (partitions, queue) = (&broker.partitions, &broker.records.searches);
             let search = Search {
                 partitions,
                 hosted: &share.hosted,
-                tenant: account.tenant(),
+                tenant: memory_pool.tenant(),
                 queue,
                 bill: None,
             };

@@ -106,7 +106,7 @@ impl Broker {
     /// cannot, the error is one that clients retry.
     pub(crate) fn attach(&self, key: Key, session: &Session) -> Result<Attachment, ErrorCode> {
         let holder = &session.holder;
-        let account = session.account();
+        let memory_pool = session.memory_pool();
         let topics = self.partitions.registry.topics();
         let hosted = self.partitions.find(&topics, TopicRef::Id(key.topic), key.partition)?;
         let epoch = hosted.lock_briefly()?.leader()?.epoch();
@@ -117,7 +117,7 @@ impl Broker {
         if let Some(attachment) = all.get(&key).and_then(|known| known.attach(holder)) {
             return Ok(attachment);
         }
-        let share = SharePartition::new(self, key.clone(), hosted, epoch, &account)
+        let share = SharePartition::new(self, key.clone(), hosted, epoch, &memory_pool)
             .ok_or(ErrorCode::ReplicaNotAvailable)?;
         // The list is locked, so a handover either finds this share-partition, or is in this image.
         let image = self.image();

@@ -10,7 +10,7 @@ use protocol::ids::Offset;
 use super::partition::SharePartition;
 use crate::Broker;
 use crate::logs::reads::{self, OPENED_BYTES_MAX};
-use crate::scheduling::Charge;
+use crate::scheduling::Reservation;
 
 /// The number of bytes that one write reads, and the decompressed size after which it opens no further batch.
 const READ_BYTES_MAX: usize = 1 << 20;
@@ -69,15 +69,15 @@ impl Originals {
         largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX)
     }
 
-    /// Reads the records at the first of these offsets, which ascend. `charge` is the reservation, and gets the size of the read.
+    /// Reads the records at the first of these offsets, which ascend. `reservation` is the reservation, and gets the size of the read.
     /// Returns `None` if they are in the store, which has not delivered them.
     pub(super) async fn read(
         broker: &Broker,
         share: &SharePartition,
         offsets: Vec<i64>,
-        charge: &mut Charge,
+        reservation: &mut Reservation,
     ) -> Result<Option<Self>, String> {
-        let tenant = charge.account().tenant().clone();
+        let tenant = reservation.memory_pool().tenant().clone();
         let first = Offset(offsets[0]);
         let from = (&share.hosted, first);
         let isolation = Isolation::ReadUncommitted;
@@ -89,7 +89,7 @@ impl Originals {
         }
         let chunk = chunk.map_err(|code| format!("offset {first} cannot be read: {code}"))?;
         let bytes = chunk.bytes.len();
-        charge.resize(bytes);
+        reservation.resize(bytes);
         // Records that retention has deleted get a letter without their content.
         let end = chunk.end().unwrap_or(start).get();
         let lost = vec![(0..start.get(), Missing::Deleted)];

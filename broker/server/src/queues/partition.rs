@@ -25,9 +25,9 @@ use super::bell::Bell;
 use super::handovers::Pause;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
-use crate::scheduling::{Account, Charge};
+use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::QueueMetrics;
-use crate::telemetry::choices::Holding;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The memory of a share-partition without its task and its window. It lasts until the last session has let go of it.
 const OWN_BYTES: usize = 2 << 10;
@@ -98,7 +98,7 @@ pub(crate) struct State {
     /// The offset at which the next fetch should read, as the first one in the queue was last told.
     wanted: Option<i64>,
     /// The tenant whose session has created the share-partition pays for it.
-    charge: Charge,
+    reservation: Reservation,
 }
 
 impl State {
@@ -246,10 +246,12 @@ impl SharePartition {
         key: Key,
         hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
-        account: &Account,
+        memory_pool: &MemoryPool,
     ) -> Option<Arc<Self>> {
-        let Some(charge) = account.try_keep(Holding::Windows, own_bytes(&key) + TASK_BYTES) else {
-            account.record_session_refusal();
+        let Some(reservation) =
+            memory_pool.try_keep(MemoryCategory::Windows, own_bytes(&key) + TASK_BYTES)
+        else {
+            memory_pool.record_session_refusal();
             return None;
         };
         let image = broker.image();
@@ -276,7 +278,7 @@ impl SharePartition {
             is_closed: false,
             queue: VecDeque::new(),
             wanted: None,
-            charge,
+            reservation,
         };
         let metrics = Arc::clone(&broker.metrics);
         let group = Arc::clone(&key.group);
@@ -295,9 +297,9 @@ impl SharePartition {
         }))
     }
 
-    /// Returns the account that pays for it, and for its dead letters.
-    pub(super) fn account(&self) -> Account {
-        self.state.lock().charge.account().clone()
+    /// Returns the memory pool that pays for it, and for its dead letters.
+    pub(super) fn memory_pool(&self) -> MemoryPool {
+        self.state.lock().reservation.memory_pool().clone()
     }
 
     /// Charges the window at its current size, and stops its growth while its tenant cannot keep more. Returns whether it is stopped.
@@ -305,9 +307,9 @@ impl SharePartition {
         self.with(|state| {
             let Some(window) = &mut state.window else { return false };
             let size = window.size();
-            state.charge.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
-            let is_crowded =
-                size > TRACKED_MIN && !state.charge.account().can_spare(Holding::Windows, 0);
+            state.reservation.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
+            let is_crowded = size > TRACKED_MIN
+                && !state.reservation.memory_pool().can_spare(MemoryCategory::Windows, 0);
             window.set_crowded(is_crowded);
             is_crowded
         })
@@ -397,7 +399,7 @@ impl SharePartition {
     pub(super) fn close(&self) {
         let mut state = self.state.lock();
         (state.is_closed, state.window) = (true, None);
-        state.charge.resize(own_bytes(&self.key));
+        state.reservation.resize(own_bytes(&self.key));
         self.progress.send_modify(|(_, is_closed)| *is_closed = true);
         self.changed.send_replace(());
         state.queue.drain(..).for_each(Wake::wake);

@@ -11,8 +11,8 @@ use protocol::ids::{PartitionIndex, TopicId};
 
 use super::pace::Pace;
 use super::partition::Attachment;
-use crate::scheduling::{Account, Charge};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{MemoryPool, Reservation};
+use crate::telemetry::choices::MemoryCategory;
 
 /// The memory of a session without its group id and its partitions.
 const SESSION_BYTES: usize = 1 << 10;
@@ -51,7 +51,7 @@ pub(crate) struct SessionState {
     pub(crate) fetches: usize,
     pub(crate) pace: Pace,
     pub(crate) partitions: BTreeMap<Place, Subscription>,
-    charge: Charge,
+    reservation: Reservation,
 }
 
 /// A partition of a session.
@@ -77,9 +77,9 @@ impl Session {
         &self.key[1]
     }
 
-    /// Returns the account that pays for it, and for the share-partitions that it creates.
-    pub(crate) fn account(&self) -> Account {
-        self.state.lock().charge.account().clone()
+    /// Returns the memory pool that pays for it, and for the share-partitions that it creates.
+    pub(crate) fn memory_pool(&self) -> MemoryPool {
+        self.state.lock().reservation.memory_pool().clone()
     }
 
     /// Returns whether its member holds a record, which the end of the session would release.
@@ -93,9 +93,9 @@ impl Session {
     pub(crate) fn charge_partitions(&self) -> bool {
         let mut state = self.state.lock();
         let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;
-        let fits = state.charge.try_resize(bytes);
+        let fits = state.reservation.try_resize(bytes);
         if !fits {
-            state.charge.account().record_session_refusal();
+            state.reservation.memory_pool().record_session_refusal();
         }
         fits
     }
@@ -111,17 +111,17 @@ impl Sessions {
     }
 
     /// Opens a session, which replaces the member's earlier one. At the limit, a principal that has more than half of all sessions gives
-    /// one up to another principal. Fails if there is no room, or if the tenant cannot keep the session.
+    /// one up to another principal. Fails if there is no headroom, or if the tenant cannot keep the session.
     pub(crate) fn open(
         self: &Arc<Self>,
         key: SessionKey,
         limit: usize,
-        account: &Account,
+        memory_pool: &MemoryPool,
     ) -> Result<SessionGuard, ErrorCode> {
         let mut all = self.all.lock();
         let mut replaced = all.remove(&key);
-        if replaced.is_none() && !account.can_keep(own_bytes(&key)) {
-            account.record_session_refusal();
+        if replaced.is_none() && !memory_pool.can_keep(own_bytes(&key)) {
+            memory_pool.record_session_refusal();
             return Err(ErrorCode::ShareSessionLimitReached);
         }
         if replaced.is_none() && all.len() >= limit {
@@ -134,7 +134,7 @@ impl Sessions {
                 middle.filter(is_majority).cloned().ok_or(ErrorCode::ShareSessionLimitReached)?;
             replaced = all.remove(&evicted);
         }
-        let charge = account.charge(Holding::Sessions, own_bytes(&key));
+        let reservation = memory_pool.reserve(MemoryCategory::Sessions, own_bytes(&key));
         let holder = format!("{}#{}", key[2], self.opened.fetch_add(1, Ordering::Relaxed)).into();
         let session = Arc::new(Session {
             key: key.clone(),
@@ -144,7 +144,7 @@ impl Sessions {
                 fetches: 0,
                 pace: Pace::default(),
                 partitions: BTreeMap::new(),
-                charge,
+                reservation,
             }),
             has_ended: watch::Sender::new(false),
         });
@@ -176,6 +176,6 @@ impl Sessions {
         session.has_ended.send_replace(true);
         let mut state = session.state.lock();
         state.partitions.clear();
-        state.charge.resize(own_bytes(&session.key));
+        state.reservation.resize(own_bytes(&session.key));
     }
 }

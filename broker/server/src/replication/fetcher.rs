@@ -315,7 +315,7 @@ impl Fetcher {
         let producers = partition.log().producers();
         if producers.len() > producers_before {
             // The leader evicts idle producers to admit new ones, so this replica must keep up.
-            hosted.producer_charges.lock().inherit(&self.broker.stored_state, producers);
+            hosted.producer_reservations.lock().inherit(&self.broker.stored_state, producers);
         }
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();

@@ -1,11 +1,11 @@
-//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its charges
+//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its reservations
 //! (docs/decisions/abandoned-state.md).
 //!
-//! Unlike a request, such state is not given back when another tenant needs room. So a tenant has a
+//! Unlike a request, such state is not given back when another tenant needs headroom. So a tenant has a
 //! fixed half of its budget, which one other tenant cannot shrink.
 //!
-//! Kafka's records name no principal. One account therefore inherits the state that this broker has
-//! loaded or copied. Without it, each restart would give a tenant new room, until the broker could
+//! Kafka's records name no principal. One memory pool therefore inherits the state that this broker has
+//! loaded or copied. Without it, each restart would give a tenant new headroom, until the broker could
 //! no longer load its logs.
 
 use std::collections::BTreeSet;
@@ -16,11 +16,11 @@ use protocol::extension::Limit;
 use tokio::sync::Notify;
 
 use super::limit_refusals::{TENANTS_MAX, Usage};
-use super::{Account, Accounts, Tenant};
-use crate::telemetry::choices::Holding;
+use super::{MemoryPool, MemoryPools, Tenant};
+use crate::telemetry::choices::MemoryCategory;
 
 /// The owner of inherited state. No client has this name, because a principal begins with its type.
-const HEIR: &str = "(inherited)";
+const INHERITED: &str = "(inherited)";
 /// The fraction of the budget that only existing groups and ids may use.
 const MARGIN_DIVISOR: usize = 32;
 /// The fraction of the budget up to which a tenant is small.
@@ -35,81 +35,81 @@ const WARNING_PERCENT: usize = 85;
 /// Decides whether a tenant may add stored state.
 #[derive(Debug)]
 pub(crate) struct StoredState {
-    accounts: Arc<Accounts>,
-    inherited: Account,
+    memory_pools: Arc<MemoryPools>,
+    inherited: MemoryPool,
     /// The tenants that should lose idle producer ids.
     under_pressure: Mutex<BTreeSet<Tenant>>,
     pressure_added: Notify,
 }
 
-/// Stored bytes that an account holds until this is dropped. Every id has one, so it lacks the
-/// fields with which a [`Charge`](super::Charge) waits.
+/// Stored bytes that a memory pool holds until this is dropped. Every id has one, so it lacks the
+/// fields with which a [`Reservation`](super::Reservation) waits.
 #[derive(Debug)]
-pub(crate) struct StoredCharge {
-    account: Account,
-    holding: Holding,
+pub(crate) struct StoredReservation {
+    memory_pool: MemoryPool,
+    category: MemoryCategory,
     bytes: usize,
 }
 
 impl StoredState {
-    pub(crate) fn new(accounts: &Arc<Accounts>) -> Arc<Self> {
+    pub(crate) fn new(memory_pools: &Arc<MemoryPools>) -> Arc<Self> {
         Arc::new(Self {
-            accounts: Arc::clone(accounts),
-            inherited: accounts.of(&Tenant::Principal(HEIR.into())),
+            memory_pools: Arc::clone(memory_pools),
+            inherited: memory_pools.of(&Tenant::Principal(INHERITED.into())),
             under_pressure: Mutex::default(),
             pressure_added: Notify::new(),
         })
     }
 
-    /// Returns the account of a tenant.
-    pub(crate) fn account(&self, tenant: &Tenant) -> Account {
-        self.accounts.of(tenant)
+    /// Returns the memory pool of a tenant.
+    pub(crate) fn memory_pool(&self, tenant: &Tenant) -> MemoryPool {
+        self.memory_pools.of(tenant)
     }
 
     /// Charges state whose tenant is unknown.
-    pub(crate) fn inherit(&self, holding: Holding, bytes: usize) -> StoredCharge {
-        StoredCharge::new(&self.inherited, holding, bytes)
+    pub(crate) fn inherit(&self, category: MemoryCategory, bytes: usize) -> StoredReservation {
+        StoredReservation::new(&self.inherited, category, bytes)
     }
 
-    /// Returns whether this is the account of inherited state.
-    pub(crate) fn is_heir(&self, account: &Account) -> bool {
-        account.tenant() == self.inherited.tenant()
+    /// Returns whether this is the memory pool of inherited state.
+    pub(crate) fn is_inherited(&self, memory_pool: &MemoryPool) -> bool {
+        memory_pool.tenant() == self.inherited.tenant()
     }
 
     /// Returns whether a tenant may add a group, an id or a producer. These leave a margin, so that
     /// its other state can still grow.
-    pub(crate) fn admits_new(&self, account: &Account, bytes: usize) -> bool {
-        self.admits(account, bytes, self.budget() / MARGIN_DIVISOR)
+    pub(crate) fn admits_new(&self, memory_pool: &MemoryPool, bytes: usize) -> bool {
+        self.admits(memory_pool, bytes, self.budget() / MARGIN_DIVISOR)
     }
 
     /// Returns whether a tenant may add to a group or an id that exists. Its ordinary work, such as
     /// a rebalance, needs that.
-    pub(crate) fn admits_growth(&self, account: &Account, more: usize) -> bool {
-        self.admits(account, more, 0)
+    pub(crate) fn admits_growth(&self, memory_pool: &MemoryPool, more: usize) -> bool {
+        self.admits(memory_pool, more, 0)
     }
 
     /// Returns the tenant's bytes, and the size at which it gets no new state.
-    pub(crate) fn usage(&self, account: &Account) -> Usage {
+    pub(crate) fn usage(&self, memory_pool: &MemoryPool) -> Usage {
         Usage {
             limit: Limit::StoredState,
-            tenant: account.tenant().clone(),
-            used: account.stored(),
-            max: self.limit(account, self.budget() / MARGIN_DIVISOR),
-            setting: self.accounts.budget(),
+            tenant: memory_pool.tenant().clone(),
+            used: memory_pool.stored(),
+            max: self.limit(memory_pool, self.budget() / MARGIN_DIVISOR),
+            setting: self.memory_pools.budget(),
         }
     }
 
     /// Returns the bytes of all tenants, and of inherited state.
     pub(crate) fn total(&self) -> usize {
-        self.accounts.stored()
+        self.memory_pools.stored()
     }
 
     /// Returns the tenants that are about to be refused, the largest first.
     pub(crate) fn near_limit(&self) -> Vec<Usage> {
         let mut near = Vec::new();
-        for account in self.accounts.list() {
-            let mut usage = self.usage(&account);
-            if self.is_heir(&account) {
+        for memory_pool in self.memory_pools.list() {
+            let mut usage = self.usage(&memory_pool);
+            if self.is_inherited(&memory_pool) {
                 // It is never refused, but it leaves less to the others.
                 usage.max = self.budget();
             }
@@ -122,15 +122,17 @@ impl StoredState {
         near
     }
 
-    /// Asks for the eviction of idle producer ids, if the tenant is short of room.
-    pub(crate) fn check_pressure(&self, account: &Account) {
-        if account.held(Holding::Producers) > 0 && self.usage(account).reaches(EVICTION_PERCENT) {
-            self.under_pressure.lock().insert(account.tenant().clone());
+    /// Asks for the eviction of idle producer ids, if the tenant is short of headroom.
+    pub(crate) fn check_pressure(&self, memory_pool: &MemoryPool) {
+        if memory_pool.held(MemoryCategory::Producers) > 0
+            && self.usage(memory_pool).reaches(EVICTION_PERCENT)
+        {
+            self.under_pressure.lock().insert(memory_pool.tenant().clone());
             self.pressure_added.notify_one();
         }
     }
 
-    /// Waits until tenants are short of room, and returns them.
+    /// Waits until tenants are short of headroom, and returns them.
     pub(crate) async fn next_under_pressure(&self) -> BTreeSet<Tenant> {
         self.pressure_added.notified().await;
         std::mem::take(&mut *self.under_pressure.lock())
@@ -138,26 +140,26 @@ impl StoredState {
 
     /// Returns the bytes for the stored state of all tenants.
     fn budget(&self) -> usize {
-        self.accounts.budget() / 2 * 3
+        self.memory_pools.budget() / 2 * 3
     }
 
-    fn admits(&self, account: &Account, more: usize, margin: usize) -> bool {
-        self.check_pressure(account);
-        let fits = account.stored().saturating_add(more) <= self.limit(account, margin);
+    fn admits(&self, memory_pool: &MemoryPool, more: usize, margin: usize) -> bool {
+        self.check_pressure(memory_pool);
+        let fits = memory_pool.stored().saturating_add(more) <= self.limit(memory_pool, margin);
         if !fits {
-            self.accounts.refusals().record(self.usage(account));
+            self.memory_pools.refusals().record(self.usage(memory_pool));
         }
         fits
     }
 
     /// Returns the size up to which the tenant's state may grow, if `margin` bytes must stay free.
-    fn limit(&self, account: &Account, margin: usize) -> usize {
+    fn limit(&self, memory_pool: &MemoryPool, margin: usize) -> usize {
         let budget = self.budget();
         // Inherited state cannot be refused. Its excess must not take the reserve of small tenants.
         let excess = self.inherited.stored().saturating_sub(budget);
-        let of_others = self.accounts.stored().saturating_sub(account.stored() + excess);
+        let of_others = self.memory_pools.stored().saturating_sub(memory_pool.stored() + excess);
         // A restart must not give a tenant the half that was meant for the others.
-        let inherited = if self.is_heir(account) { 0 } else { self.inherited.stored() };
+        let inherited = if self.is_inherited(memory_pool) { 0 } else { self.inherited.stored() };
         let half = budget.saturating_sub(inherited) / 2;
         let share = half.min(budget.saturating_sub(of_others)).saturating_sub(margin);
         // A small tenant leaves as much of the reserve as it takes, so a few cannot use it up.
@@ -166,18 +168,18 @@ impl StoredState {
     }
 }
 
-impl StoredCharge {
-    /// Charges state that exists already, even without room.
-    pub(crate) fn new(account: &Account, holding: Holding, bytes: usize) -> Self {
-        assert!(holding.is_stored(), "only stored state needs no wake-up when it is released");
-        let mut charge = Self { account: account.clone(), holding, bytes: 0 };
-        charge.resize(bytes);
-        charge
+impl StoredReservation {
+    /// Charges state that exists already, even without headroom.
+    pub(crate) fn new(memory_pool: &MemoryPool, category: MemoryCategory, bytes: usize) -> Self {
+        assert!(category.is_stored(), "only stored state needs no wake-up when it is released");
+        let mut reservation = Self { memory_pool: memory_pool.clone(), category, bytes: 0 };
+        reservation.resize(bytes);
+        reservation
     }
 
-    /// Returns the account that pays.
-    pub(crate) fn account(&self) -> &Account {
-        &self.account
+    /// Returns the memory pool that pays.
+    pub(crate) fn memory_pool(&self) -> &MemoryPool {
+        &self.memory_pool
     }
 
     /// Returns its size.
@@ -185,16 +187,16 @@ impl StoredCharge {
         self.bytes
     }
 
-    /// Changes its size, even without room.
+    /// Changes its size, even without headroom.
     pub(crate) fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
         if bytes != before {
-            self.account.change(self.holding, before, bytes);
+            self.memory_pool.change(self.category, before, bytes);
         }
     }
 }
 
-impl Drop for StoredCharge {
+impl Drop for StoredReservation {
     fn drop(&mut self) {
         self.resize(0);
     }
@@ -205,11 +207,11 @@ mod tests {
     use super::*;
 
     /// Returns a budget of 96,000 bytes for stored state, and three tenants.
-    fn tenants() -> (Arc<StoredState>, [Account; 3]) {
-        let stored = StoredState::new(&Accounts::new(64_000, Arc::default()));
+    fn tenants() -> (Arc<StoredState>, [MemoryPool; 3]) {
+        let stored = StoredState::new(&MemoryPools::new(64_000, Arc::default()));
         let users = ["eve", "ada", "bob"].map(|name| Tenant::Principal(name.into()));
-        let accounts = users.map(|user| stored.account(&user));
-        (stored, accounts)
+        let memory_pools = users.map(|user| stored.memory_pool(&user));
+        (stored, memory_pools)
     }
 
     #[test]
@@ -217,26 +219,27 @@ mod tests {
         let (stored, [eve, ada, _]) = tenants();
         let alone = stored.usage(&ada).max;
         assert!(stored.admits_growth(&eve, 48_000) && !stored.admits_growth(&eve, 48_001));
-        let _all = StoredCharge::new(&eve, Holding::Coordinators, 48_000);
+        let _all = StoredReservation::new(&eve, MemoryCategory::Coordinators, 48_000);
         assert_eq!((alone, stored.usage(&ada).max), (45_000, 45_000));
     }
 
     #[test]
     fn a_tenant_that_fills_its_room_again_after_a_restart_leaves_as_much_to_another() {
         let (stored, [eve, ada, _]) = tenants();
-        let _loaded = stored.inherit(Holding::Coordinators, 48_000);
+        let _loaded = stored.inherit(MemoryCategory::Coordinators, 48_000);
         assert!(stored.admits_growth(&eve, 24_000) && !stored.admits_growth(&eve, 24_001));
-        let _all = StoredCharge::new(&eve, Holding::Coordinators, 24_000);
+        let _all = StoredReservation::new(&eve, MemoryCategory::Coordinators, 24_000);
         assert!(stored.admits_growth(&ada, 24_000));
     }
 
     #[test]
     fn a_small_tenant_has_room_beside_full_ones_and_after_any_restart() {
         let (stored, [eve, ada, bob]) = tenants();
-        let full = [&eve, &ada].map(|one| StoredCharge::new(one, Holding::Coordinators, 48_000));
+        let full = [&eve, &ada]
+            .map(|one| StoredReservation::new(one, MemoryCategory::Coordinators, 48_000));
         assert!(stored.admits_new(&bob, 960) && !stored.admits_new(&bob, 961));
         drop(full);
-        let _loaded = stored.inherit(Holding::Coordinators, 500_000);
+        let _loaded = stored.inherit(MemoryCategory::Coordinators, 500_000);
         assert!(stored.admits_new(&bob, 960) && !stored.admits_new(&bob, 961));
     }
 }

@@ -78,7 +78,7 @@ choices! {
 
 choices! {
     /// The purpose for which a tenant holds memory.
-    Holding "holding" {
+    MemoryCategory "category" {
         /// Requests that are arriving or in progress, and their decoded forms.
         Requests = "requests",
         /// Responses that have not been sent.
@@ -100,7 +100,7 @@ choices! {
     }
 }
 
-impl Holding {
+impl MemoryCategory {
     /// Returns whether the memory outlives the request that has caused it, and no log keeps it.
     pub(crate) fn is_lasting(self) -> bool {
         matches!(self, Self::Sessions | Self::Windows | Self::Activity)

@@ -5,7 +5,7 @@
 
 use protocol::extension::Limit;
 
-use super::choices::{CloseReason, Holding, RefuseReason};
+use super::choices::{CloseReason, MemoryCategory, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
@@ -101,8 +101,8 @@ counted! {
     request_seconds: ByApi<Histogram> = "sapwood_request_seconds";
     /// Errors in responses, by code. A response counts once for each partition with an error.
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
-    /// The memory that the accounts of all tenants hold, by purpose.
-    held_bytes: ByChoice<Holding, Gauge> = "sapwood_account_bytes";
+    /// The memory that the memory pools of all tenants hold, by purpose.
+    held_bytes: ByChoice<MemoryCategory, Gauge> = "sapwood_memory_pool_bytes";
     /// Requests and connections that a limit on memory or connections has refused. `sapwood doctor` names the tenant and the remedy.
     limit_refusals: ByChoice<Limit, Counter> = "sapwood_limit_refusals_total";
     /// Idle producer ids that partitions have forgotten before `producer.id.expiration.ms`, because their tenant was short of memory.

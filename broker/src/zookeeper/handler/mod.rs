@@ -208,7 +208,7 @@ impl<'a> Handler<'a> {
         }
         if matches!(*names, ["admin"] | ["admin", "reassign_partitions"]) {
             // The search for reassignments visits every partition, even if it finds none.
-            self.peer.charge(self.service.broker.image().topics().partition_count());
+            self.peer.reserve(self.service.broker.image().topics().partition_count());
         }
         Ok(path)
     }

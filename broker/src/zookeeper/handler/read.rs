@@ -40,7 +40,7 @@ impl Handler<'_> {
             view.ok_or(Code::NoNode)?
         };
         let listed: usize = view.children.iter().map(|name| CHILD_BYTES + name.len()).sum();
-        self.peer.charge(view.stat().data_length + listed);
+        self.peer.reserve(view.stat().data_length + listed);
         self.hide_children(&names, &mut view);
         Ok(view)
     }

@@ -73,7 +73,7 @@ impl Handler<'_> {
             Area::Metadata => {
                 let current = self.service.state().catalog().view(&names).ok_or(Code::NoNode)?;
                 let current = current.data.unwrap_or_default();
-                self.peer.charge(current.len());
+                self.peer.reserve(current.len());
                 Box::pin(admin::update(&self.peer.local_admin, &names, &current, bytes)).await?;
             }
         }

@@ -17,7 +17,7 @@ use super::view::View;
 const BYTES_MAX: usize = 8 << 20;
 /// The room beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still register after others have filled the tree.
 const RESERVE_BYTES: usize = 2 << 20;
-/// The charge up to which an address may use the reserve.
+/// The reservation up to which an address may use the reserve.
 const ADDRESS_RESERVE_BYTES: usize = 64 << 10;
 /// The maximum size of the nodes that are charged to one address.
 const ADDRESS_BYTES_MAX: usize = 2 << 20;
@@ -31,7 +31,7 @@ const CONSUMERS: &str = "/consumers";
 pub(super) struct Tree {
     nodes: BTreeMap<String, Node>,
     /// The bytes that are charged to each address. No entry is zero.
-    charges: BTreeMap<String, usize>,
+    reservations: BTreeMap<String, usize>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,7 +69,7 @@ impl Default for Tree {
     fn default() -> Self {
         let root = Node { children: BTreeSet::from(["consumers".to_owned()]), ..Node::default() };
         let nodes = [("/".to_owned(), root), (CONSUMERS.to_owned(), Node::default())];
-        Self { nodes: BTreeMap::from(nodes), charges: BTreeMap::new() }
+        Self { nodes: BTreeMap::from(nodes), reservations: BTreeMap::new() }
     }
 }
 
@@ -86,7 +86,7 @@ impl Tree {
 
     /// Returns the size of all nodes.
     pub(super) fn bytes(&self) -> usize {
-        self.charges.values().fold(0, |sum, bytes| sum.saturating_add(*bytes))
+        self.reservations.values().fold(0, |sum, bytes| sum.saturating_add(*bytes))
     }
 
     /// Appends the parent's next sequence number to a path.
@@ -114,7 +114,7 @@ impl Tree {
             None => return Err(Code::NoNode.into()),
         };
         let bytes = parent_bytes + size(path, data.as_ref());
-        self.check_room(transaction.address, bytes, bytes)?;
+        self.check_headroom(transaction.address, bytes, bytes)?;
         if parent_bytes > 0 {
             self.insert(transaction, parent, None, None);
         }
@@ -134,9 +134,9 @@ impl Tree {
         let growth = new.saturating_sub(old);
         let charged = node.address.clone();
         let own_growth = if charged == transaction.address { growth } else { new };
-        self.check_room(transaction.address, own_growth, growth)?;
+        self.check_headroom(transaction.address, own_growth, growth)?;
         self.refund(&charged, old);
-        self.charge(transaction.address, new);
+        self.reserve(transaction.address, new);
         let node = self.nodes.get_mut(path).expect("the node was found above");
         node.data = data;
         transaction.address.clone_into(&mut node.address);
@@ -179,7 +179,7 @@ impl Tree {
         data: Option<Data>,
         owner: Option<SessionId>,
     ) {
-        self.charge(transaction.address, size(path, data.as_ref()));
+        self.reserve(transaction.address, size(path, data.as_ref()));
         let node = Node {
             data,
             owner,
@@ -210,13 +210,19 @@ impl Tree {
     }
 
     /// Returns the bytes that are charged to each address.
-    pub(super) fn charges(&self) -> &BTreeMap<String, usize> {
-        &self.charges
+    pub(super) fn reservations(&self) -> &BTreeMap<String, usize> {
+        &self.reservations
     }
 
     /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by `growth`.
-    fn check_room(&self, address: &str, own_growth: usize, growth: usize) -> Result<(), Failure> {
-        let charged = self.charges.get(address).copied().unwrap_or(0).saturating_add(own_growth);
+    fn check_headroom(
+        &self,
+        address: &str,
+        own_growth: usize,
+        growth: usize,
+    ) -> Result<(), Failure> {
+        let charged =
+            self.reservations.get(address).copied().unwrap_or(0).saturating_add(own_growth);
         let bytes_max =
             BYTES_MAX + if charged <= ADDRESS_RESERVE_BYTES { RESERVE_BYTES } else { 0 };
         let (nodes, limit) = if charged > ADDRESS_BYTES_MAX {
@@ -229,15 +235,15 @@ impl Tree {
         Err(Failure::invalid(format!("{nodes} would exceed {limit} bytes. Delete unused nodes")))
     }
 
-    fn charge(&mut self, address: &str, bytes: usize) {
-        let charged = self.charges.entry(address.to_owned()).or_default();
+    fn reserve(&mut self, address: &str, bytes: usize) {
+        let charged = self.reservations.entry(address.to_owned()).or_default();
         *charged = charged.saturating_add(bytes);
     }
 
     fn refund(&mut self, address: &str, bytes: usize) {
-        let left = self.charges.remove(address).unwrap_or(0).saturating_sub(bytes);
+        let left = self.reservations.remove(address).unwrap_or(0).saturating_sub(bytes);
         if left > 0 {
-            self.charge(address, left);
+            self.reserve(address, left);
         }
     }
 }

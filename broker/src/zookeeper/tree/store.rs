@@ -81,7 +81,7 @@ pub(crate) enum Outcome {
 impl Store {
     /// Returns the size of the nodes and sessions of each address.
     pub(crate) fn bytes_by_address(&self) -> BTreeMap<String, usize> {
-        let mut bytes = self.tree.charges().clone();
+        let mut bytes = self.tree.reservations().clone();
         for session in self.sessions.values() {
             *bytes.entry(session.address.clone()).or_default() += SESSION_BYTES;
         }

@@ -59,7 +59,7 @@ const COLUMNS: &[Column] = &[
     Column::prose("last_error"),
     Column::number("last_write_ms").wide(),
     Column::number("held_bytes").wide(),
-    Column::text("holdings").wide(),
+    Column::text("memory_usage").wide(),
 ];
 
 impl Client {
@@ -134,7 +134,7 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
             error.into(),
             Cell::span(it.last_write_ms),
             Cell::bytes(Some(it.held_bytes())),
-            holdings(it),
+            memory_usage(it),
         ]);
     }
     listing
@@ -146,9 +146,9 @@ fn acks_name(code: i16) -> String {
 }
 
 /// Returns the bytes that the client's tenant holds for each purpose.
-fn holdings(client: &ClientActivity) -> Cell {
+fn memory_usage(client: &ClientActivity) -> Cell {
     let all: Vec<String> =
-        client.holdings.iter().map(|(purpose, bytes)| format!("{purpose}={bytes}")).collect();
+        client.memory_usage.iter().map(|(purpose, bytes)| format!("{purpose}={bytes}")).collect();
     let shown = if all.is_empty() { "-".into() } else { all.join(",") };
     Cell::shown(all, shown)
 }

@@ -67,7 +67,7 @@ pub(crate) async fn reserve(admin: &Admin, id: NodeId) -> u64 {
 pub(crate) fn brokers(view: &ClusterView) -> Vec<Broker> {
     let brokers = view.brokers.values().map(|broker| {
         let rack = broker.rack.as_deref().map(Into::into);
-        Broker { id: broker.id, rack, state: State::Open, room: None }
+        Broker { id: broker.id, rack, state: State::Open, headroom: None }
     });
     brokers.collect()
 }

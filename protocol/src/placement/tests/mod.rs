@@ -17,7 +17,7 @@ const MB: u64 = 1 << 20;
 fn brokers(racks: &str) -> Vec<Broker> {
     let broker = |(id, rack): (i32, char)| {
         let rack = (rack != '-').then(|| rack.to_string().into());
-        Broker { id: NodeId(id), rack, state: State::Open, room: None }
+        Broker { id: NodeId(id), rack, state: State::Open, headroom: None }
     };
     (1..).zip(racks.chars()).map(broker).collect()
 }
@@ -94,9 +94,9 @@ fn a_drained_broker_is_replaced_by_the_least_loaded_ones() {
 
 #[test]
 fn a_broker_cannot_be_drained_if_no_other_broker_has_room() {
-    let drain = |room| {
+    let drain = |headroom| {
         let mut brokers = brokers("---");
-        brokers[2].room = Some(room);
+        brokers[2].headroom = Some(headroom);
         Planner::new(brokers, topic(&[&[1, 2], &[2, 1]])).drain(NodeId(2))
     };
     assert!(drain(20 * MB).is_ok() && drain(19 * MB).is_err());
@@ -173,8 +173,8 @@ proptest! {
     ) {
         let before = created(&brokers("---"), factor, &topics);
         let mut brokers = brokers(&drawn.iter().map(|(rack, ..)| *rack).collect::<String>());
-        for (broker, (_, state, room)) in brokers.iter_mut().zip(drawn) {
-            (broker.state, broker.room) = (state, room);
+        for (broker, (_, state, headroom)) in brokers.iter_mut().zip(drawn) {
+            (broker.state, broker.headroom) = (state, headroom);
         }
         let broker = |id: &NodeId| &brokers[id.get() as usize - 1];
         let racks = |ids: &[NodeId]| ids.iter().map(|id| &broker(id).rack).collect::<BTreeSet<_>>().len();
@@ -185,11 +185,11 @@ proptest! {
             for id in one.added() {
                 let bytes = incoming.entry(id).or_default();
                 *bytes += one.partition.bytes;
-                prop_assert!(broker(&id).state == State::Open && broker(&id).room.is_none_or(|room| *bytes <= room));
+                prop_assert!(broker(&id).state == State::Open && broker(&id).headroom.is_none_or(|headroom| *bytes <= headroom));
             }
             after.iter_mut().find(|old| old.id == one.partition.id).expect("it exists").replicas = one.replicas;
         }
-        if brokers.iter().all(|broker| broker.room.is_none()) {
+        if brokers.iter().all(|broker| broker.headroom.is_none()) {
             prop_assert_eq!(balanced(brokers, after).moves(), []);
         }
     }
@@ -226,16 +226,16 @@ fn a_new_broker_is_significant_but_a_small_imbalance_is_not() {
 }
 
 /// Returns a disk with replicas of these sizes, in MB.
-fn disk(number: usize, capacity: u64, room: u64, sizes: &[u64]) -> Disk {
+fn disk(number: usize, capacity: u64, headroom: u64, sizes: &[u64]) -> Disk {
     let replica = |(index, size): (i32, &u64)| (partition(number, index, vec![], 0).id, size * MB);
     let replicas = (0..).zip(sizes).map(replica).collect();
-    Disk { path: number.to_string(), capacity, room: room * MB, replicas }
+    Disk { path: number.to_string(), capacity, headroom: headroom * MB, replicas }
 }
 
 #[test]
 fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
-    let moved = |capacity, room| {
-        let disks = [disk(0, 100, 999, &[10; 12]), disk(1, capacity, room, &[])];
+    let moved = |capacity, headroom| {
+        let disks = [disk(0, 100, 999, &[10; 12]), disk(1, capacity, headroom, &[])];
         balance_disks(&disks).len()
     };
     assert_eq!([moved(100, 999), moved(300, 999), moved(100, 25)], [6, 9, 2]);
@@ -243,8 +243,8 @@ fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
 
 #[test]
 fn a_drained_disk_fills_the_emptiest_disks_that_have_room() {
-    let targets = |room| {
-        let others = [disk(1, 100, 20, &[20]), disk(2, 100, room, &[])];
+    let targets = |headroom| {
+        let others = [disk(1, 100, 20, &[20]), disk(2, 100, headroom, &[])];
         let moves = drain_disks(&[disk(0, 100, 0, &[10; 4])], &others).ok()?;
         Some(moves.into_iter().map(|one| one.to).collect::<String>())
     };

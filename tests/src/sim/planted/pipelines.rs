@@ -7,14 +7,14 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a disk under pressure takes records that are younger than retention.min.ms",
         by: By::Budgets,
         file: "broker/engine/src/partition/retention.rs",
-        place: "&& lacks_room => {\n            «keeping_young(wanted.min(last_stable))»",
+        place: "&& lacks_headroom => {\n            «keeping_young(wanted.min(last_stable))»",
         wrong: "Some(wanted.min(last_stable))",
     },
     Planted {
         fault: "a disk under pressure goes by a clock that is in doubt",
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
-        place: "lacks_room, ..«self.circumstances(hosted, config)» }",
+        place: "lacks_headroom, ..«self.circumstances(hosted, config)» }",
         wrong: "Circumstances { date: Some(self.services.platform.clock.wall()), ..self.circumstances(hosted, config) }",
     },
     Planted {

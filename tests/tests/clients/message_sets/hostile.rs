@@ -111,7 +111,7 @@ fn bombs_do_not_delay_other_old_clients() {
 /// Regression: each of these connections kept 8 MiB, without a limit for all of them. Later, the limit stalled other consumers.
 #[tokio::test]
 async fn consumers_that_never_read_hold_limited_memory_and_do_not_stall_other_addresses() {
-    const HELD: &str = "sapwood_account_bytes{holding=\"responses\"}";
+    const HELD: &str = "sapwood_memory_pool_bytes{category=\"responses\"}";
     let mut it = Fixture::with_topic("unread -p 1");
     it.write(9, &produce("unread", vec![(0, zeros(Compression::None, 200_000)); 40]));
     it.write(9, &produce("unread", [(0, zeros(Compression::Lz4, 600_000))]));

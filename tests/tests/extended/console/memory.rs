@@ -11,10 +11,10 @@ use sapwood_tests::test_client::TestClient;
 use super::visitor::{LIMIT, Visitor};
 
 /// Waits until the console's holdings, which include the request for them, are above or below a megabyte.
-fn await_holdings(visitor: &Visitor, are_large: bool) {
+fn await_memory_usage(visitor: &Visitor, are_large: bool) {
     let is_met = || {
         let samples = Samples::parse(&visitor.get("/metrics").body).expect("the metrics");
-        let held = samples.get("sapwood_account_bytes{holding=\"console\"}")?;
+        let held = samples.get("sapwood_memory_pool_bytes{category=\"console\"}")?;
         ((held > 1e6) == are_large).then_some(())
     };
     wait::until("the holdings", LIMIT, is_met).expect("they follow the visitor");
@@ -27,9 +27,9 @@ async fn a_download_that_is_never_read_is_charged_until_its_connection_closes() 
     client.write(records).await.expect("records");
     let open = || Some(visitor.open("/topics/t/download")).filter(|(_, it)| it.contains("200"));
     let unread = wait::until("a download to begin", LIMIT, open).expect("a download");
-    await_holdings(&visitor, true);
+    await_memory_usage(&visitor, true);
     drop(unread);
-    await_holdings(&visitor, false);
+    await_memory_usage(&visitor, false);
 }
 
 #[tokio::test]
@@ -45,11 +45,11 @@ async fn the_result_of_a_form_is_charged_until_it_is_shown_and_no_other_displace
     for _ in 0..32 {
         fail("");
     }
-    await_holdings(&visitor, true);
+    await_memory_usage(&visitor, true);
     for result in large {
         assert!(visitor.get(&result).body.contains("was deleted: type"), "{result}");
     }
-    await_holdings(&visitor, false);
+    await_memory_usage(&visitor, false);
 }
 
 /// Starts a broker with this budget, and writes a record of 6 MB in a tiny batch.

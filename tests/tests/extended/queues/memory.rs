@@ -37,7 +37,7 @@ fn open(queue: &Queue, number: usize, partitions: i32) -> ShareFetchRequest {
 
 fn window_bytes(queue: &Queue) -> usize {
     let samples = Samples::of(queue.http).expect("the page");
-    samples.get("sapwood_account_bytes{holding=\"windows\"}").expect("the metric") as usize
+    samples.get("sapwood_memory_pool_bytes{category=\"windows\"}").expect("the metric") as usize
 }
 
 /// Before, each partition kept a task that tried to load the group for ever.
@@ -101,7 +101,9 @@ async fn a_tenant_pays_for_a_dead_letter_that_waits_for_its_topic() {
     }
     let held = || {
         let samples = Samples::of(queue.http).expect("the page");
-        samples.get("sapwood_account_bytes{holding=\"requests\"}").filter(|it| *it >= 500_000.0)
+        samples
+            .get("sapwood_memory_pool_bytes{category=\"requests\"}")
+            .filter(|it| *it >= 500_000.0)
     };
     wait::until("the charge", LIMIT, held).expect("the second letter holds it");
 }

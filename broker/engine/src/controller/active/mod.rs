@@ -70,7 +70,7 @@ pub struct ActiveController<T> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogSpace {
     /// The bytes preallocated after the end of the log.
-    pub room: u64,
+    pub free_bytes: u64,
     /// The number of those bytes that are reserved for requests that must succeed on a full disk.
     pub headroom: u64,
 }
@@ -146,7 +146,7 @@ impl<T> ActiveController<T> {
             self.has_begun = true;
             decided.decide(&mut self.controller, now, Input::Tick);
         }
-        let is_short = space.room < space.headroom;
+        let is_short = space.free_bytes < space.headroom;
         while !decided.is_full(is_short)
             && let Some((ticket, submission)) = self.waiting.pop_first()
         {
@@ -248,7 +248,7 @@ impl Proposal {
     /// before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
         let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
-        space.room >= self.bytes() + kept
+        space.free_bytes >= self.bytes() + kept
     }
 }
 

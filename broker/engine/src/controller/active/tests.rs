@@ -13,7 +13,7 @@ use crate::controller::{
 };
 use crate::metadata::framing;
 
-const ROOMY: LogSpace = LogSpace { room: 8 << 20, headroom: 4 << 20 };
+const ROOMY: LogSpace = LogSpace { free_bytes: 8 << 20, headroom: 4 << 20 };
 
 /// Clients are identified by numbers.
 type Active = ActiveController<u32>;
@@ -188,7 +188,7 @@ fn a_proposal_without_space_in_the_log_is_discarded() {
     submit(&mut active, at(1), 1, creation("a", 1));
     let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
     assert!(proposal.fits(ROOMY));
-    assert!(!proposal.fits(LogSpace { room: 2 << 20, ..ROOMY }), "half of it is reserved");
+    assert!(!proposal.fits(LogSpace { free_bytes: 2 << 20, ..ROOMY }), "half of it is reserved");
     active.refused(&SubmitError::NoSpace);
     assert_eq!(refused(&mut active), [(1, SubmitError::NoSpace)]);
     submit(&mut active, at(1), 2, creation("a", 1));
@@ -201,7 +201,7 @@ fn when_space_is_short_a_creation_does_not_block_a_deletion() {
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, creation("a", 1));
     commit(&mut active, at(1));
-    let short = LogSpace { room: 1 << 20, ..ROOMY };
+    let short = LogSpace { free_bytes: 1 << 20, ..ROOMY };
     submit(&mut active, at(1), 2, DeleteTopics { topics: vec![TopicRef::Name("a".into())] });
     submit(&mut active, at(1), 3, creation("bb", 1));
     let deletion = active.propose(at(1), short).expect("two requests are pending");

@@ -126,7 +126,7 @@ fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Ta
     });
     let mut loads = loads(seats);
     let mut place = |task: &Task| {
-        let has_room = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
+        let has_headroom = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
         let nearness = |at: &usize| {
             let (seat, lag) = (&seats[*at], seats[*at].lag(task));
             let [_, has_standby, has_warmup] =
@@ -135,7 +135,7 @@ fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Ta
         };
         let at = (near.get(task).into_iter().flatten().copied())
             .chain(loads.lightest(&BTreeSet::new()))
-            .filter(has_room)
+            .filter(has_headroom)
             .min_by_key(nearness)
             .expect("the shares add up to all tasks");
         seats[at].after[ACTIVE].insert(task.clone());

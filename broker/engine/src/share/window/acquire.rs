@@ -83,12 +83,12 @@ impl Window {
 
     /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the log has.
     pub fn wanted(&self) -> Option<i64> {
-        let has_room = self.has_room();
+        let has_headroom = self.has_headroom();
         let new = match &self.waiting {
             Some(waiting) => (waiting.len() < self.settings.waiting_max
-                && (has_room || waiting.known < self.end))
+                && (has_headroom || waiting.known < self.end))
                 .then_some(waiting.known),
-            None => has_room.then_some(self.end),
+            None => has_headroom.then_some(self.end),
         };
         let first = self.eligible(ALL).next().map(|(range, _)| range.start);
         first.or(new).filter(|_| self.held < self.settings.locks_max)
@@ -200,7 +200,8 @@ impl Window {
             let lacks_records = batch.records.is_none() || batch.records_from > it.known.max(start);
             it.known < end && (it.len() >= self.settings.waiting_max || lacks_records)
         };
-        if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_room()) {
+        if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_headroom())
+        {
             return false;
         }
         self.skip(from..if batch.is_delivered { start } else { end });

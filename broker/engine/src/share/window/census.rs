@@ -64,7 +64,7 @@ impl Window {
                 format!("The group has reached share.partition.max.waiting.records={tracked}, and reads no further.")
             }
             _ if self.is_crowded => "The group's user has used up its part of client.memory.max.bytes, so the group reads no further.".into(),
-            _ if !self.has_room() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
+            _ if !self.has_headroom() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
             _ => return None,
         })
     }

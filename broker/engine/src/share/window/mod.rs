@@ -289,7 +289,7 @@ impl Window {
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_headroom(&self) -> bool {
         self.slots.len() < RANGES_MAX && !self.is_crowded
     }
 

@@ -159,7 +159,7 @@ impl<'a> Registration<'a> {
             }
         }
         let version = Version::new(place, id, content);
-        self.require_room(call, &version)?;
+        self.require_headroom(call, &version)?;
         draft.add_version(&version);
         call.commit(draft)?;
         Ok(version)
@@ -186,7 +186,7 @@ impl<'a> Registration<'a> {
             }
             draft.remove(&Slot::Version(old.place.clone()));
         }
-        self.require_room(call, &version)?;
+        self.require_headroom(call, &version)?;
         draft.add_version(&version);
         call.commit(draft)?;
         Ok(version)
@@ -262,7 +262,7 @@ impl<'a> Registration<'a> {
     }
 
     /// Fails if the version is too large, or if its subject could not be deleted with one batch.
-    fn require_room(&self, call: &Call<'_>, version: &Version) -> Outcome<()> {
+    fn require_headroom(&self, call: &Call<'_>, version: &Version) -> Outcome<()> {
         let content = &version.content;
         if content.text.len() > TEXT_BYTES_MAX || content.annotation_bytes() > ANNOTATION_BYTES_MAX
         {

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::prelude::*;
-use crate::scheduling::{ANONYMOUS, Account, Accounts, Tenant};
+use crate::scheduling::{ANONYMOUS, MemoryPool, MemoryPools, Tenant};
 use crate::telemetry::Choice;
-use crate::telemetry::choices::Holding;
+use crate::telemetry::choices::MemoryCategory;
 
-/// The holdings, in bytes, from which a tenant is listed even without a known client.
+/// The memory usage, in bytes, from which a tenant is listed even without a known client.
 const LISTED_BYTES_MIN: usize = 1 << 20;
 
 impl Handler for ListClients {
@@ -20,7 +20,7 @@ impl Handler for ListClients {
             let is_visible = |other: &str| sees_all || *other == *from.client.principal;
             let may_name = |topic: &str| from.may_describe(ResourceType::Topic, topic);
             let mut clients = from.broker.access.clients.list(now, is_visible, may_name);
-            let holders = add_holdings(&mut clients, from.broker.accounts());
+            let holders = add_memory_usage(&mut clients, from.broker.memory_pools());
             clients.extend(holders.into_iter().filter(|it| is_visible(&it.principal)));
             let locked_out = from.broker.access.refusals.locked_out(now);
             clients.extend(locked_out.filter(|it| is_visible(&it.principal)));
@@ -30,33 +30,42 @@ impl Handler for ListClients {
     }
 }
 
-/// Adds the holdings of their tenants to the clients. Returns a row for each other tenant that holds much, such as one whose first request
+/// Adds the memory usage of their tenants to the clients. Returns a row for each other tenant that holds much, such as one whose first request
 /// has not arrived completely.
-fn add_holdings(clients: &mut [ClientActivity], accounts: &Accounts) -> Vec<ClientActivity> {
-    let accounts = accounts.list();
-    let by_tenant: BTreeMap<&Tenant, &Account> =
-        accounts.iter().map(|it| (it.tenant(), it)).collect();
+fn add_memory_usage(
+    clients: &mut [ClientActivity],
+    memory_pools: &MemoryPools,
+) -> Vec<ClientActivity> {
+    let memory_pools = memory_pools.list();
+    let by_tenant: BTreeMap<&Tenant, &MemoryPool> =
+        memory_pools.iter().map(|it| (it.tenant(), it)).collect();
     let mut listed = BTreeSet::new();
     for client in clients {
         let Ok(address) = client.address.parse() else { continue };
         let tenant = Tenant::of(Some(&client.principal.as_str().into()), address);
-        let Some(account) = by_tenant.get(&tenant) else { continue };
-        client.holdings = holdings(account);
+        let Some(memory_pool) = by_tenant.get(&tenant) else { continue };
+        client.memory_usage = memory_usage(memory_pool);
         listed.insert(tenant);
     }
-    let others = accounts.iter().filter(|it| !listed.contains(it.tenant()));
+    let others = memory_pools.iter().filter(|it| !listed.contains(it.tenant()));
     others.filter(|it| it.total() >= LISTED_BYTES_MIN).map(holder).collect()
 }
 
-fn holder(account: &Account) -> ClientActivity {
-    let (principal, address) = match account.tenant() {
+fn holder(memory_pool: &MemoryPool) -> ClientActivity {
+    let (principal, address) = match memory_pool.tenant() {
         Tenant::Principal(principal) => (principal.to_string(), String::new()),
         Tenant::Address(address) => (ANONYMOUS.to_owned(), address.to_string()),
     };
-    ClientActivity { principal, address, holdings: holdings(account), ..ClientActivity::default() }
+    ClientActivity {
+        principal,
+        address,
+        memory_usage: memory_usage(memory_pool),
+        ..ClientActivity::default()
+    }
 }
 
-fn holdings(account: &Account) -> Vec<(String, i64)> {
-    let held = Holding::ALL.iter().map(|it| (it.text().to_owned(), account.held(*it) as i64));
+fn memory_usage(memory_pool: &MemoryPool) -> Vec<(String, i64)> {
+    let held =
+        MemoryCategory::ALL.iter().map(|it| (it.text().to_owned(), memory_pool.held(*it) as i64));
     held.filter(|(_, bytes)| *bytes > 0).collect()
 }

@@ -23,7 +23,7 @@ use protocol::ids::PartitionIndex;
 
 pub(crate) use self::session::{PassId, Report, SentState, Session, Terms};
 use crate::logs::ready_list::ReadyList;
-use crate::scheduling::Account;
+use crate::scheduling::MemoryPool;
 
 /// The idle time after which a session ends. Kafka may evict one after the same time.
 const IDLE_MAX: Duration = Duration::from_secs(120);
@@ -94,7 +94,7 @@ type Shard = Mutex<IndexMap<i32, Cached>>;
 struct Cached {
     principal: Arc<str>,
     is_replica: bool,
-    account: Account,
+    memory_pool: MemoryPool,
     used_at: Instant,
     session: Arc<Mutex<Session>>,
 }
@@ -108,7 +108,8 @@ impl Sessions {
 
     /// Ends the idle sessions, and those that their tenants can no longer keep.
     pub(crate) fn sweep(&self, now: Instant) {
-        let is_over = |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.account.can_keep(0);
+        let is_over =
+            |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_keep(0);
         for shard in &self.shards {
             let ids: Vec<i32> = shard.lock().keys().copied().collect();
             // One at a time, because each one that ends makes room for the others of its tenant.
@@ -126,7 +127,7 @@ impl Sessions {
     pub(crate) fn open(
         &self,
         now: Instant,
-        account: &Account,
+        memory_pool: &MemoryPool,
         request: SessionRequest,
     ) -> Result<Opened, ErrorCode> {
         let id = request.id;
@@ -134,7 +135,7 @@ impl Sessions {
             if id != 0 && self.find(now, &request).is_some() {
                 self.end(id);
             }
-            let created = self.create(now, account, &request);
+            let created = self.create(now, memory_pool, &request);
             return Ok(created.unwrap_or(Opened::Sessionless(request.wanted)));
         }
         let session = self.find(now, &request).ok_or(ErrorCode::FetchSessionIdNotFound)?;
@@ -161,16 +162,21 @@ impl Sessions {
     }
 
     /// Creates a session, if the client wants one and may have it.
-    fn create(&self, now: Instant, account: &Account, request: &SessionRequest) -> Option<Opened> {
+    fn create(
+        &self,
+        now: Instant,
+        memory_pool: &MemoryPool,
+        request: &SessionRequest,
+    ) -> Option<Opened> {
         if request.epoch != EPOCH_INITIAL || !request.may_keep || request.wanted.is_empty() {
             return None;
         }
         let ready = ReadyList::new(self.lists.fetch_add(1, Ordering::Relaxed));
-        let session = Arc::new(Mutex::new(Session::new(&request.wanted, ready, account)?));
+        let session = Arc::new(Mutex::new(Session::new(&request.wanted, ready, memory_pool)?));
         let cached = Cached {
             principal: Arc::clone(&request.principal),
             is_replica: request.is_replica,
-            account: account.clone(),
+            memory_pool: memory_pool.clone(),
             used_at: now,
             session: Arc::clone(&session),
         };
@@ -203,8 +209,8 @@ mod tests {
 
     use super::session::PARTITIONS_MAX;
     use super::*;
-    use crate::scheduling::{Accounts, Tenant};
-    use crate::telemetry::choices::Holding;
+    use crate::scheduling::{MemoryPools, Tenant};
+    use crate::telemetry::choices::MemoryCategory;
 
     const STATE: SentState = SentState {
         high_watermark: 1,
@@ -216,12 +222,12 @@ mod tests {
     const IDLE: Report =
         Report { fetch: u64::MAX, state: STATE, has_news: false, is_wanted: false };
 
-    fn account(budget: usize) -> Account {
-        Accounts::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
+    fn memory_pool(budget: usize) -> MemoryPool {
+        MemoryPools::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
     }
 
-    fn ada() -> Account {
-        account(1 << 30)
+    fn ada() -> MemoryPool {
+        memory_pool(1 << 30)
     }
 
     fn wanted(partition: i32, offset: i64) -> (Key, PartitionRequest) {
@@ -266,8 +272,11 @@ mod tests {
         }
     }
 
-    /// Returns the partitions that a pass reads, if the response has room for all or for none.
-    fn pass(session: &Mutex<Session>, has_room: bool) -> (Vec<(Key, PartitionRequest)>, PassId) {
+    /// Returns the partitions that a pass reads, if the response has headroom for all or for none.
+    fn pass(
+        session: &Mutex<Session>,
+        has_headroom: bool,
+    ) -> (Vec<(Key, PartitionRequest)>, PassId) {
         let terms = Terms {
             reader: Reader::Consumer(Isolation::ReadUncommitted),
             followers_serve: false,
@@ -277,9 +286,9 @@ mod tests {
             links: None,
         };
         let mut read = Vec::new();
-        let id = session.lock().pass(terms, has_room, |key, wanted, _| {
+        let id = session.lock().pass(terms, has_headroom, |key, wanted, _| {
             read.push((key.clone(), *wanted));
-            has_room
+            has_headroom
         });
         (read, id)
     }
@@ -342,7 +351,7 @@ mod tests {
 
     #[test]
     fn a_session_ends_when_its_tenant_cannot_keep_it() {
-        let (sessions, poor) = (Sessions::new(Random::seeded(1)), account(100_000));
+        let (sessions, poor) = (Sessions::new(Random::seeded(1)), memory_pool(100_000));
         let open = |id, epoch, count: i32| {
             let all = (0..count).map(|partition| wanted(partition, 0)).collect();
             sessions.open(Instant::default(), &poor, opening(id, epoch, all, vec![]))
@@ -350,7 +359,7 @@ mod tests {
         assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(Opened::Sessionless(_))));
         let Ok(Opened::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else { panic!("it has room") };
         assert_eq!(open(id, 1, 1000).err(), Some(ErrorCode::FetchSessionIdNotFound));
-        assert_eq!(poor.held(Holding::Sessions), 0);
+        assert_eq!(poor.held(MemoryCategory::Sessions), 0);
     }
 
     #[test]

@@ -26,7 +26,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::isolation;
 use crate::Broker;
-use crate::api::meter::{Meter, Payer};
+use crate::api::meter::{Meter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::Key;
 use crate::logs::searches::Search;
@@ -48,12 +48,12 @@ impl Api for ListOffsetsRequest {
         if !request.topics.iter().flat_map(|topic| &topic.partitions).any(is_search) {
             return Stage::Ready(list(&broker, version, request, &Searched::new()));
         }
-        let account = Payer::new(&call, Meter::of(&call));
+        let memory_pool = QuotaOwner::new(&call, Meter::of(&call));
         Stage::waiting(async move {
-            let searched = Box::pin(search_histories(&broker, &account, &request)).await;
+            let searched = Box::pin(search_histories(&broker, &memory_pool, &request)).await;
             let shared = Arc::clone(&broker);
             let job = move || list(&shared, version, request, &searched);
-            account.run(&broker.records.searches, job).await
+            memory_pool.run(&broker.records.searches, job).await
         })
     }
 }
@@ -83,7 +83,7 @@ fn is_search(wanted: &ListOffsetsPartition) -> bool {
 /// Searches the requested partitions that have a history.
 async fn search_histories(
     broker: &Broker,
-    account: &Payer,
+    memory_pool: &QuotaOwner,
     request: &ListOffsetsRequest,
 ) -> Searched {
     let (partitions, queue) = (&broker.partitions, &broker.records.searches);
@@ -103,7 +103,7 @@ async fn search_histories(
             let found = found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_history()));
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
-                let (tenant, bill) = (&account.tenant, account.bill());
+                let (tenant, bill) = (&memory_pool.tenant, memory_pool.bill());
                 let search = Search { partitions, hosted: &hosted, tenant, queue, bill };
                 let found = match time {
                     MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,

@@ -9,12 +9,12 @@ use protocol::batch::message_set::SMALL_LEN_MAX;
 use super::fetch_sessions::Sessions;
 use crate::Broker;
 use crate::scheduling::work_queue::WorkQueue;
-use crate::scheduling::{Account, Unpacking};
+use crate::scheduling::{MemoryPool, Unpacking};
 
-/// The size of a response to a tenant without room. A larger first batch needs a permit.
+/// The size of a response to a tenant without headroom. A larger first batch needs a permit.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
 
-/// That size once such responses have added up too. Every connection has room for it.
+/// That size once such responses have added up too. Every connection has headroom for it.
 const EXHAUSTED_BYTES_MAX: usize = 4 << 10;
 
 /// The interval at which abandoned fetch sessions are ended.
@@ -55,13 +55,13 @@ impl RecordResources {
 }
 
 /// Returns how many bytes of records the next response to a tenant may have without a
-/// [permit](Account::overcommit).
-pub(crate) fn affordable_bytes(account: &Account) -> usize {
-    // One response gets half of the room, so that it leaves some to the tenant's other clients.
-    let share = account.room_for_records() / 2;
+/// [permit](MemoryPool::oversize).
+pub(crate) fn affordable_bytes(memory_pool: &MemoryPool) -> usize {
+    // One response gets half of the headroom, so that it leaves some to the tenant's other clients.
+    let share = memory_pool.headroom_for_records() / 2;
     if share >= SCARCE_BYTES_MAX {
         share
-    } else if account.may_get_small_responses() {
+    } else if memory_pool.may_get_small_responses() {
         SCARCE_BYTES_MAX
     } else {
         EXHAUSTED_BYTES_MAX
@@ -71,6 +71,6 @@ pub(crate) fn affordable_bytes(account: &Account) -> usize {
 impl Broker {
     /// Returns the limits for decompressing records, which follow the present budget.
     pub(crate) fn unpacking(&self) -> Unpacking {
-        Unpacking::new(self.accounts.budget())
+        Unpacking::new(self.memory_pools.budget())
     }
 }

@@ -69,8 +69,8 @@ impl Exchange {
                     ),
                 )
             };
-            let account = call.peer.account(&broker);
-            let guard = broker.shares.sessions.open(key, limit, &account).map_err(full)?;
+            let memory_pool = call.peer.memory_pool(&broker);
+            let guard = broker.shares.sessions.open(key, limit, &memory_pool).map_err(full)?;
             let session = Arc::clone(&guard.1);
             call.peer.share_sessions.retain(|earlier| !*earlier.1.has_ended.borrow());
             call.peer.share_sessions.push(guard);

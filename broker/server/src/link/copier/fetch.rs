@@ -87,7 +87,7 @@ impl Copier {
     /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
     fn bytes_max(&self) -> i32 {
         let (spec, broker) = (&self.source.spec, &self.broker);
-        let free = i64::try_from(broker.accounts.free()).unwrap_or(i64::MAX);
+        let free = i64::try_from(broker.memory_pools.free()).unwrap_or(i64::MAX);
         let share = memory_share(free, broker.links.copiers.get());
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
         spec.fetch_bytes_max

@@ -82,9 +82,9 @@ impl Partitions {
             return Err(io::Error::other("the disk is not responding"));
         }
         let dir = &self.dirs[target].store;
-        let room = dir.disk().free_bytes(dir.path())?.saturating_sub(self.free_bytes_min());
-        if room < size {
-            let why = format!("the replica has {size} bytes, but the dir has room for {room}");
+        let headroom = dir.disk().free_bytes(dir.path())?.saturating_sub(self.free_bytes_min());
+        if headroom < size {
+            let why = format!("the replica has {size} bytes, but the dir has room for {headroom}");
             return Err(io::Error::other(why));
         }
         Ok(())

@@ -3,7 +3,7 @@
 //! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the loader gets that from the store, and the reader
 //! looks again when it has [arrived](Arrival). So a load completes even if its reader has left, and all readers share it.
 //!
-//! Readers get copies, for which their accounts pay. A response that is never read thus keeps no chunk alive.
+//! Readers get copies, for which their memory pools pay. A response that is never read thus keeps no chunk alive.
 //!
 //! | module | subject |
 //! |---|---|

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::metadata::eviction::Holding;
+use engine::metadata::eviction::TrashUsage;
 use engine::metadata::{Image, Trash, TrashedTopic};
 use protocol::extension::DeletedTopic;
 use protocol::ids::TopicId;
@@ -29,7 +29,7 @@ impl Partitions {
     pub fn deleted_topics(&self) -> Vec<DeletedTopic> {
         let image = self.image();
         let delay = self.config().topics.topic_delete_delay_ms;
-        let sizes = self.holdings(&image, |copy| copy.bytes).into_iter();
+        let sizes = self.trash_usages(&image, |copy| copy.bytes).into_iter();
         let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes as i64)));
         let describe = |trashed: &std::sync::Arc<TrashedTopic>| DeletedTopic {
             id: trashed.topic.id.0,
@@ -43,11 +43,11 @@ impl Partitions {
     }
 
     /// Returns the deleted topics whose copies on this broker hold some `amount`, oldest deletion first.
-    pub(crate) fn holdings<'a>(
+    pub(crate) fn trash_usages<'a>(
         &self,
         image: &'a Image,
         amount: impl Fn(&TrashedCopy) -> u64,
-    ) -> Vec<Holding<'a>> {
+    ) -> Vec<TrashUsage<'a>> {
         let mut amounts = BTreeMap::<TopicId, u64>::new();
         for copy in self.dirs.trashed() {
             *amounts.entry(copy.log.topic_id).or_default() += amount(&copy);
@@ -55,9 +55,9 @@ impl Partitions {
         amounts.retain(|id, amount| *amount > 0 && !self.has_dropped(image, *id));
         let held =
             amounts.into_iter().filter_map(|(id, amount)| Some((image.trash().get(id)?, amount)));
-        let mut holdings = Vec::from_iter(held);
-        holdings.sort_by_key(|(trashed, _)| trashed.deleted_at);
-        holdings
+        let mut trash_usages = Vec::from_iter(held);
+        trash_usages.sort_by_key(|(trashed, _)| trashed.deleted_at);
+        trash_usages
     }
 
     /// Returns whether this broker has given up its copies from the last deletion of a topic.

@@ -57,7 +57,7 @@ impl Partitions {
             is_undeleted: history.is_some_and(|it| it.state.spares_records),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
-            lacks_room: false,
+            lacks_headroom: false,
         }
     }
 
@@ -191,10 +191,11 @@ impl Partitions {
                 let now = self.services.platform.clock.instant();
                 // A tiered topic must not lose its history for the sake of a few records that are on their way to the store.
                 let awaits_upload = self.expects_offloads((hosted, &*partition), config);
-                let lacks_room = partition.note_pressure(replica, config.min_insync_replicas, now)
-                    && !awaits_upload;
+                let lacks_headroom =
+                    partition.note_pressure(replica, config.min_insync_replicas, now)
+                        && !awaits_upload;
                 let circumstances =
-                    Circumstances { lacks_room, ..self.circumstances(hosted, config) };
+                    Circumstances { lacks_headroom, ..self.circumstances(hosted, config) };
                 let reason = Reason::Pressure(Offset(wanted.start));
                 let deleted =
                     self.delete_records((hosted, partition), reason, &circumstances).ok()?;

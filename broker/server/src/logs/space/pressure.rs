@@ -87,11 +87,11 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 /// Gives up deleted topics, beginning with those that have the fewest records for their files.
 async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Remains) {
     let image = partitions.image();
-    let mut holdings = remains.holdings(&image, |room| room.inodes);
-    holdings.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
-    let excess = inodes.relief(holdings.iter().map(|(_, inodes)| inodes).sum());
+    let mut trash_usages = remains.trash_usages(&image, |headroom| headroom.inodes);
+    trash_usages.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
+    let excess = inodes.relief(trash_usages.iter().map(|(_, inodes)| inodes).sum());
     let why = format!("a disk of broker {} is short of inodes", partitions.services.node_id);
-    trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
+    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 }
 
 async fn free_bytes(
@@ -106,11 +106,11 @@ async fn free_bytes(
         partitions.blocking(move |it| it.expendable_segments(limits, &offloaded)).await;
     let Ok((limits, logs)) = expendable else { return };
     let image = partitions.image();
-    let holdings = remains.holdings(&image, |room| room.bytes);
-    let in_trash: u64 = holdings.iter().map(|(_, bytes)| bytes).sum();
+    let trash_usages = remains.trash_usages(&image, |headroom| headroom.bytes);
+    let in_trash: u64 = trash_usages.iter().map(|(_, bytes)| bytes).sum();
     let excess = bytes.relief(in_trash + size_of_all(&logs));
     let why = format!("a disk of broker {} is under pressure", partitions.services.node_id);
-    trash::drop_copies(partitions, &eviction::choose(&image, &holdings, excess), &why).await;
+    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 
     let wanted = oldest_starts(limits, &logs, excess.saturating_sub(in_trash));
     partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());

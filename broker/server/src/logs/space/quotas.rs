@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use engine::metadata::eviction::Holding;
+use engine::metadata::eviction::TrashUsage;
 use engine::metadata::{QuotaEntity, QuotaKey, Quotas};
 use protocol::ids::{TopicName, TopicPartition};
 use storage::log::Footprint;
@@ -37,16 +37,16 @@ pub(crate) struct StorageLedger {
     topics: Topics,
     trash: TrashRevision,
     footprints: BTreeMap<TopicPartition, Footprint>,
-    accounts: BTreeMap<QuotaEntity, Account>,
-    /// The accounts with deleted topics.
+    usages: BTreeMap<QuotaEntity, QuotaUsage>,
+    /// The quotas with deleted topics.
     with_trash: BTreeSet<QuotaEntity>,
-    /// The accounts that had spare space beyond their quotas.
+    /// The quotas that had spare space beyond their quotas.
     exceeded: BTreeSet<QuotaEntity>,
 }
 
 /// The bytes that the topics of one quota keep on this broker.
 #[derive(Debug, Default)]
-struct Account {
+struct QuotaUsage {
     limit: f64,
     logs: usize,
     needed: u64,
@@ -80,16 +80,16 @@ impl Partitions {
             }
         }
         if ledger.trash.advance(self) {
-            changed.extend(ledger.record_trash(&self.holdings(&self.image(), trashed_bytes)));
+            changed.extend(ledger.record_trash(&self.trash_usages(&self.image(), trashed_bytes)));
         }
         if is_new {
-            stored.replace(ledger.accounts.iter().map(|(entity, it)| (entity.clone(), it.needed)));
+            stored.replace(ledger.usages.iter().map(|(entity, it)| (entity.clone(), it.needed)));
         }
         for entity in &changed {
-            if ledger.accounts.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
-                ledger.accounts.remove(entity);
+            if ledger.usages.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
+                ledger.usages.remove(entity);
             }
-            stored.update(entity, ledger.accounts.get(entity).map(|it| it.needed));
+            stored.update(entity, ledger.usages.get(entity).map(|it| it.needed));
         }
         stored.end_round();
         let removals = self.dirs.iter().flat_map(|dir| dir.removals.pending_bytes());
@@ -133,11 +133,11 @@ impl StorageLedger {
         quotas.map(|(quota, entity)| (entity, quota.limit())).collect()
     }
 
-    fn account(&mut self, entity: QuotaEntity, limit: f64) -> &mut Account {
-        self.accounts.entry(entity).or_insert_with(|| Account { limit, ..Account::default() })
+    fn usage(&mut self, entity: QuotaEntity, limit: f64) -> &mut QuotaUsage {
+        self.usages.entry(entity).or_insert_with(|| QuotaUsage { limit, ..QuotaUsage::default() })
     }
 
-    /// Replaces or removes the footprint of a log. Returns the accounts that it counts against.
+    /// Replaces or removes the footprint of a log. Returns the quotas that it counts against.
     fn record(&mut self, id: &TopicPartition, new: Option<Footprint>) -> Vec<QuotaEntity> {
         let old = match new {
             Some(new) => self.footprints.insert(id.clone(), new),
@@ -145,45 +145,45 @@ impl StorageLedger {
         };
         let limits = self.limits(&id.topic);
         for (entity, limit) in &limits {
-            let account = self.account(entity.clone(), *limit);
+            let usage = self.usage(entity.clone(), *limit);
             if let Some(old) = old {
-                account.logs -= 1;
-                account.needed -= old.needed_bytes;
-                account.preallocated -= old.preallocated_bytes;
-                account.preallocating.remove(id);
-                account.trimmed.remove(id);
+                usage.logs -= 1;
+                usage.needed -= old.needed_bytes;
+                usage.preallocated -= old.preallocated_bytes;
+                usage.preallocating.remove(id);
+                usage.trimmed.remove(id);
             }
             if let Some(new) = new {
-                account.logs += 1;
-                account.needed += new.needed_bytes;
-                account.preallocated += new.preallocated_bytes;
-                account.preallocating.extend((new.preallocated_bytes > 0).then(|| id.clone()));
+                usage.logs += 1;
+                usage.needed += new.needed_bytes;
+                usage.preallocated += new.preallocated_bytes;
+                usage.preallocating.extend((new.preallocated_bytes > 0).then(|| id.clone()));
                 if new.has_deleted_records {
-                    account.trimmed.insert(id.clone());
+                    usage.trimmed.insert(id.clone());
                 }
             }
         }
         limits.into_iter().map(|(entity, _)| entity).collect()
     }
 
-    /// Replaces the deleted topics. Returns the accounts that have had any, or have some now.
-    fn record_trash(&mut self, holdings: &[Holding<'_>]) -> BTreeSet<QuotaEntity> {
+    /// Replaces the deleted topics. Returns the quotas that have had any, or have some now.
+    fn record_trash(&mut self, trash_usages: &[TrashUsage<'_>]) -> BTreeSet<QuotaEntity> {
         let before = std::mem::take(&mut self.with_trash);
         for entity in &before {
-            if let Some(account) = self.accounts.get_mut(entity) {
-                account.trashed = 0;
+            if let Some(usage) = self.usages.get_mut(entity) {
+                usage.trashed = 0;
             }
         }
-        for (trashed, bytes) in holdings {
+        for (trashed, bytes) in trash_usages {
             for (entity, limit) in self.limits(&trashed.topic.name) {
-                self.account(entity.clone(), limit).trashed += bytes;
+                self.usage(entity.clone(), limit).trashed += bytes;
                 self.with_trash.insert(entity);
             }
         }
         &before | &self.with_trash
     }
 
-    /// Returns the topics whose spare space exceeds a quota. Only accounts that have `changed`, or have files to remove, can have any.
+    /// Returns the topics whose spare space exceeds a quota. Only quotas that have `changed`, or have files to remove, can have any.
     fn over_quota(
         &mut self,
         mut changed: BTreeSet<QuotaEntity>,
@@ -198,15 +198,15 @@ impl StorageLedger {
         changed.extend(pending.keys().cloned());
         let mut topics = BTreeSet::new();
         for entity in changed {
-            let Some(account) = self.accounts.get(&entity) else { continue };
-            if account.needed as f64 >= account.limit && !account.trimmed.is_empty() {
-                topics.extend(account.trimmed.iter().map(|id| id.topic.clone()));
+            let Some(usage) = self.usages.get(&entity) else { continue };
+            if usage.needed as f64 >= usage.limit && !usage.trimmed.is_empty() {
+                topics.extend(usage.trimmed.iter().map(|id| id.topic.clone()));
                 self.exceeded.insert(entity.clone());
             }
             let pending = pending.remove(&entity).unwrap_or_default();
-            let spare = account.preallocated + pending.iter().map(|(_, bytes)| bytes).sum::<u64>();
-            if spare > 0 && (account.needed + account.trashed + spare) as f64 > account.limit {
-                topics.extend(account.preallocating.iter().map(|id| id.topic.clone()));
+            let spare = usage.preallocated + pending.iter().map(|(_, bytes)| bytes).sum::<u64>();
+            if spare > 0 && (usage.needed + usage.trashed + spare) as f64 > usage.limit {
+                topics.extend(usage.preallocating.iter().map(|id| id.topic.clone()));
                 topics.extend(pending.into_iter().map(|(topic, _)| topic));
                 self.exceeded.insert(entity);
             }

@@ -130,10 +130,10 @@ impl Partitions {
         while free < wanted.saturating_add(wanted / 4) {
             // The old files go at the end of each round.
             let before = free;
-            let mut room = free;
+            let mut headroom = free;
             for Prediction { effect, shared } in &mut *predictions {
-                if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, room)) {
-                    (room, free) = (room - (live.end - live.start), free + live.start);
+                if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, headroom)) {
+                    (headroom, free) = (headroom - (live.end - live.start), free + live.start);
                     effect.freed_bytes = effect.deleted_bytes;
                 }
             }

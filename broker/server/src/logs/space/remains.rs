@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use engine::metadata::Image;
-use engine::metadata::eviction::Holding;
+use engine::metadata::eviction::TrashUsage;
 use engine::partition::budget::Capacity;
 use protocol::ids::TopicId;
 use storage::dir::Folder;
@@ -17,7 +17,7 @@ use crate::logs::dirs::LogDirId;
 
 /// An amount of both resources of a file system.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Room {
+pub(super) struct DiskUsage {
     pub(super) bytes: u64,
     pub(super) inodes: u64,
     /// The bytes without those that an open segment has preallocated.
@@ -28,17 +28,17 @@ pub(super) struct Room {
 #[derive(Debug, Default)]
 pub(super) struct Remains {
     /// The room of each topic that a purge would free.
-    kept: BTreeMap<TopicId, Room>,
+    kept: BTreeMap<TopicId, DiskUsage>,
     /// The room that comes free without another purge.
-    needless: Room,
+    needless: DiskUsage,
 }
 
 impl Remains {
-    fn add(&mut self, id: TopicId, room: Room, is_needed: bool) {
+    fn add(&mut self, id: TopicId, headroom: DiskUsage, is_needed: bool) {
         let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.needless };
-        sum.bytes += room.bytes;
-        sum.inodes += room.inodes;
-        sum.written += room.written;
+        sum.bytes += headroom.bytes;
+        sum.inodes += headroom.inodes;
+        sum.written += headroom.written;
     }
 
     /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are erased.
@@ -51,16 +51,16 @@ impl Remains {
     }
 
     /// Returns the room that a purge of a topic would free.
-    pub(super) fn of(&self, id: TopicId) -> Room {
+    pub(super) fn of(&self, id: TopicId) -> DiskUsage {
         self.kept.get(&id).copied().unwrap_or_default()
     }
 
     /// Returns the deleted topics that hold some `amount`, oldest deletion first.
-    pub(super) fn holdings<'a>(
+    pub(super) fn trash_usages<'a>(
         &self,
         image: &'a Image,
-        amount: impl Fn(Room) -> u64,
-    ) -> Vec<Holding<'a>> {
+        amount: impl Fn(DiskUsage) -> u64,
+    ) -> Vec<TrashUsage<'a>> {
         let all = image.trash().oldest_first().into_iter();
         all.map(|it| (it, amount(self.of(it.topic.id)))).filter(|(_, held)| *held > 0).collect()
     }
@@ -80,18 +80,19 @@ impl Partitions {
             let infos = files.iter().filter_map(|it| store.disk().info(&path.join(&it.name)).ok());
             let bytes = infos.map(|it| it.len).sum();
             let written = hosted.retired_bytes().unwrap_or(bytes);
-            let room = Room { bytes, inodes: files.len() as u64 + 1, written };
+            let headroom = DiskUsage { bytes, inodes: files.len() as u64 + 1, written };
             let is_given_up = image.trash().is_purged(id) || self.has_dropped(&image, id);
-            logs.insert((id, hosted.id.partition), (room, !is_given_up));
+            logs.insert((id, hosted.id.partition), (headroom, !is_given_up));
         }
         // The trash comes second, so that it has the logs that have moved meanwhile.
         for copy in self.dirs.trashed().iter().filter(|copy| copy.log_dir == log_dir) {
-            let room = Room { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
-            logs.insert(copy.log.key(), (room, self.is_needed(&image, copy)));
+            let headroom =
+                DiskUsage { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
+            logs.insert(copy.log.key(), (headroom, self.is_needed(&image, copy)));
         }
         let mut remains = Remains::default();
-        for ((id, _), (room, is_needed)) in logs {
-            remains.add(id, room, is_needed);
+        for ((id, _), (headroom, is_needed)) in logs {
+            remains.add(id, headroom, is_needed);
         }
         remains
     }
@@ -104,13 +105,13 @@ mod tests {
     #[test]
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
-        let room = Room { bytes: 400, inodes: 400, written: 400 };
+        let headroom = DiskUsage { bytes: 400, inodes: 400, written: 400 };
         let relief = |it: &Remains| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
         let mut remains = Remains::default();
-        remains.add(TopicId::ZERO, room, true);
+        remains.add(TopicId::ZERO, headroom, true);
         assert_eq!(relief(&remains), [400; 2]);
-        remains.add(TopicId(uuid::Uuid::from_u128(7)), room, false);
+        remains.add(TopicId(uuid::Uuid::from_u128(7)), headroom, false);
         assert_eq!(relief(&remains), [0; 2]);
-        assert_eq!(remains.of(TopicId::ZERO), room);
+        assert_eq!(remains.of(TopicId::ZERO), headroom);
     }
 }

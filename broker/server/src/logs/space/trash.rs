@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use engine::controller::{DeletedTopic, DropCopies, PurgeTopics, RedateDeletions, SettleTopics};
 use engine::machine::Instant;
-use engine::metadata::eviction::{self, Holding};
+use engine::metadata::eviction::{self, TrashUsage};
 use engine::metadata::{Image, QuotaEntity, QuotaKey};
 use protocol::ids::{TimestampMs, TopicId};
 use tracing::{info, warn};
@@ -224,17 +224,17 @@ async fn limit_storage(
     if !image.quotas().has_any(QuotaKey::Storage) {
         return false;
     }
-    let mut holdings = partitions.holdings(&image, trashed_bytes);
+    let mut trash_usages = partitions.trash_usages(&image, trashed_bytes);
     let rounds = stored.rounds();
-    for deletion in keys(&holdings) {
+    for deletion in keys(&trash_usages) {
         trashed_in_round.insert(deletion, known.get(&deletion).copied().unwrap_or(rounds));
     }
     // Until a whole round of measurements has followed its deletion, a topic may also count as live.
     // Counted twice, it would be purged although it fits.
-    holdings.retain(|(it, _)| rounds >= trashed_in_round[&(it.topic.id, it.deleted_at)] + 2);
-    let has_unmeasured = holdings.len() < trashed_in_round.len();
+    trash_usages.retain(|(it, _)| rounds >= trashed_in_round[&(it.topic.id, it.deleted_at)] + 2);
+    let has_unmeasured = trash_usages.len() < trashed_in_round.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
-    let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &holdings, used);
+    let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &trash_usages, used);
     drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
     has_unmeasured || !beyond.is_empty()
 }
@@ -259,8 +259,8 @@ async fn limit_partitions(partitions: &Partitions) -> bool {
     exceeds_quota || exceeds_capacity
 }
 
-fn keys(holdings: &[Holding<'_>]) -> Vec<Deletion> {
-    holdings.iter().map(|(it, _)| (it.topic.id, it.deleted_at)).collect()
+fn keys(trash_usages: &[TrashUsage<'_>]) -> Vec<Deletion> {
+    trash_usages.iter().map(|(it, _)| (it.topic.id, it.deleted_at)).collect()
 }
 
 async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTopic> {
@@ -276,11 +276,15 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
 }
 
 /// Gives up this broker's copies of deleted topics. The controller purges those that cannot return without them.
-pub(super) async fn drop_copies(partitions: &Partitions, holdings: &[Holding<'_>], why: &str) {
-    if holdings.is_empty() {
+pub(super) async fn drop_copies(
+    partitions: &Partitions,
+    trash_usages: &[TrashUsage<'_>],
+    why: &str,
+) {
+    if trash_usages.is_empty() {
         return;
     }
-    let request = DropCopies { broker: partitions.services.node_id, topics: keys(holdings) };
+    let request = DropCopies { broker: partitions.services.node_id, topics: keys(trash_usages) };
     let dropped = partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await;
     report(partitions, dropped.unwrap_or_default(), why);
 }

@@ -1,7 +1,7 @@
-//! The receive buffer of a connection, and the room that its tenant pays for it.
+//! The receive buffer of a connection, and the headroom that its tenant pays for it.
 //!
 //! A request that outgrows the small buffer reserves its whole size before more of it is read. If it paid as its bytes arrive,
-//! half-received requests would fill the room, and none could finish. The memory itself is still allocated as the bytes arrive.
+//! half-received requests would fill the headroom, and none could finish. The memory itself is still allocated as the bytes arrive.
 
 use std::task::Context;
 use std::time::Duration;
@@ -17,14 +17,14 @@ use super::{Arrival, Connection, SMALL_BUFFER};
 const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// Makes space for the next read. Returns `false` if the connection must wait for room; then `cx` is woken later.
+    /// Makes space for the next read. Returns `false` if the connection must wait for headroom; then `cx` is woken later.
     pub(super) fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
         if let Some(len) = self.frames.announced().filter(|len| *len > self.uncharged_input()) {
             return self.poll_large_buffer(len, cx);
         }
         let _ = self.frames.space();
         let bytes = self.large_buffer_bytes();
-        if bytes > self.buffer_bytes && !self.try_room(bytes) {
+        if bytes > self.buffer_bytes && !self.try_headroom(bytes) {
             // A small request does not need the buffer of an earlier one.
             self.shrink_buffer();
         } else {
@@ -33,7 +33,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         true
     }
 
-    /// Returns how many bytes the connection may read before it has to reserve room.
+    /// Returns how many bytes the connection may read before it has to reserve headroom.
     pub(super) fn uncharged_input(&self) -> usize {
         SMALL_BUFFER.min(self.memory.allowance())
     }
@@ -55,10 +55,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         // The surplus pays for the decoded form of most requests, which then need not wait a second time.
         let whole = len + self.memory.allowance();
         if whole > self.buffer_bytes {
-            if self.has_spare_buffer() && !self.try_room(whole) {
+            if self.has_spare_buffer() && !self.try_headroom(whole) {
                 self.shrink_buffer();
             }
-            if !self.poll_room(whole, cx) {
+            if !self.poll_headroom(whole, cx) {
                 return false;
             }
             self.buffer_bytes = whole;
@@ -73,10 +73,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         true
     }
 
-    /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for room a second time.
+    /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for headroom a second time.
     pub(super) fn end_arrival(&mut self, cost: usize) {
-        self.memory.restart_turn();
-        if self.has_spare_buffer() && !self.try_room(self.large_buffer_bytes() + cost) {
+        self.memory.restart_time_slice();
+        if self.has_spare_buffer() && !self.try_headroom(self.large_buffer_bytes() + cost) {
             self.frames.shrink();
         }
     }
@@ -85,8 +85,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.frames.reserved() > self.frames.buffered()
     }
 
-    /// Charges this many bytes besides the requests in flight, if the tenant has room now.
-    fn try_room(&mut self, bytes: usize) -> bool {
+    /// Charges this many bytes besides the requests in flight, if the tenant has headroom now.
+    fn try_headroom(&mut self, bytes: usize) -> bool {
         self.memory.try_grow(bytes + self.in_flight.request_bytes(), &*self.requests)
     }
 
@@ -118,7 +118,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     pub(super) fn release_buffer(&mut self) {
         let limits = self.limits.frames(self.requests.is_authenticated());
-        self.frames = FrameDecoder::with_first_room(limits, self.uncharged_input());
+        self.frames = FrameDecoder::with_initial_capacity(limits, self.uncharged_input());
         self.buffer_bytes = 0;
         self.kept_until = None;
         self.settle();

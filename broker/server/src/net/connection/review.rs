@@ -4,7 +4,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
 use super::{Closed, Connection, REVIEW_INTERVAL, SMALL_BUFFER};
-use crate::scheduling::OvercommitPermit;
+use crate::scheduling::OversizePermit;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Gives up what the connection need not hold, and plans the next review. Returns an error if the connection must end.
@@ -17,11 +17,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let surplus_since = self.memory.surplus_response_since().filter(|_| !has_permit);
         let surplus_due = surplus_since.map(|since| since + REVIEW_INTERVAL);
         if self.is_stalled(now) || surplus_due.is_some_and(|due| due <= now) {
-            self.memory.account(&*self.requests).report_closing(now);
+            self.memory.memory_pool(&*self.requests).report_closing(now);
             return Err(Closed::Stalled);
         }
         if self.is_paused {
-            self.memory.account(&*self.requests).report_pause(now);
+            self.memory.memory_pool(&*self.requests).report_pause(now);
         }
         if self.query.is_running() {
             // A coordinator that is stuck must not stop the tenant's other queries.
@@ -31,7 +31,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.shrink_buffer();
         }
         if surplus_due.is_some() {
-            // The response gets its whole second, but the tenant has no room for a copy.
+            // The response gets its whole second, but the tenant has no headroom for a copy.
             self.review_at = surplus_due;
             return Ok(());
         }
@@ -44,15 +44,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn is_stalled(&self, now: Instant) -> bool {
-        let has_had_its_turn = match &self.arrival {
+        let has_used_its_time_slice = match &self.arrival {
             Some(arrival) => arrival.is_late(now) && self.memory.keeps_other_tenants_waiting(),
             None => self.memory.has_overstayed(now),
         };
         // A response with a permit may take any time, but not rest while others wait for one. The
         // timeout is long, because a socket becomes writable only after a megabyte or so is read.
         let keeps_permit_unused = self.active_at + self.limits.request <= now
-            && self.outbox.permits().any(OvercommitPermit::blocks_others);
-        has_had_its_turn
+            && self.outbox.permits().any(OversizePermit::blocks_others);
+        has_used_its_time_slice
             || keeps_permit_unused
             || self.stalled_since().is_some_and(|since| since + self.limits.request <= now)
     }
@@ -66,7 +66,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Returns the time since which the connection keeps memory from others without progress. Only
-    /// a transfer is progress for an overdraft, or small requests could keep it for ever.
+    /// a transfer is progress for an overcommit, or small requests could keep it for ever.
     fn stalled_since(&self) -> Option<Instant> {
         let is_transferring = self.arrival.is_some() || !self.outbox.is_empty();
         match self.memory.blocks_others_since() {
@@ -76,7 +76,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Returns whether it holds memory beyond its tenant's room, other than requests that wait for the broker, such as a JoinGroup.
+    /// Returns whether it holds memory beyond its tenant's headroom, other than requests that wait for the broker, such as a JoinGroup.
     pub(super) fn withholds_memory(&self) -> bool {
         match !self.in_flight.is_empty() && self.outbox.is_empty() {
             true => self.memory.has_excess_responses(),

@@ -58,7 +58,7 @@ async fn serve(node: &Node, stream: DuplexStream) -> Closed {
     });
     let permit = counts.enter(address.ip(), 1, false).expect("a slot is free");
     let peer = ClientConnection::new(address, "PLAINTEXT".into(), Arc::default());
-    let (origin, logins) = (peer.origin(), broker.accounts().of(&peer.tenant()));
+    let (origin, logins) = (peer.origin(), broker.memory_pools().of(&peer.tenant()));
     let requests = Box::new((Dispatcher::new(Arc::clone(broker)), peer));
     let (_shutdown, stopping) = watch::channel(false);
     let connection =

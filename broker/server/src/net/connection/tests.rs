@@ -9,8 +9,8 @@ use tokio::sync::oneshot;
 
 use super::*;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
-use crate::scheduling::{Accounts, FairScheduler, Origin, Tenant};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{FairScheduler, MemoryPools, Origin, Tenant};
+use crate::telemetry::choices::MemoryCategory;
 
 /// Echoes each request. The first byte of the request selects how the response is delivered.
 struct Echo {
@@ -55,16 +55,16 @@ pub(crate) fn serve_with(
     limits: Limits,
     slots: usize,
 ) -> Served {
-    serve_at_cost_of(account(), requests, limits, slots)
+    serve_at_cost_of(memory_pool(), requests, limits, slots)
 }
 
-/// Returns an account with room for 512 KiB.
-fn account() -> Account {
-    Accounts::new(1 << 20, Arc::default()).of(&Tenant::Address(Ipv4Addr::LOCALHOST.into()))
+/// Returns a memory pool with headroom for 512 KiB.
+fn memory_pool() -> MemoryPool {
+    MemoryPools::new(1 << 20, Arc::default()).of(&Tenant::Address(Ipv4Addr::LOCALHOST.into()))
 }
 
 fn serve_at_cost_of(
-    logins: Account,
+    logins: MemoryPool,
     requests: impl RequestHandler + Send + 'static,
     limits: Limits,
     slots: usize,
@@ -175,7 +175,7 @@ async fn idle_connections_are_closed_with_or_without_earlier_requests() {
 const STALL: Duration = Duration::from_secs(60);
 const ROOMY: Limits = Limits { request_bytes_max: 1 << 20, request: STALL, ..LENIENT };
 
-/// Returns a request that exceeds the room of [`account`].
+/// Returns a request that exceeds the headroom of [`memory_pool`].
 fn oversized(kind: &str) -> String {
     kind.repeat(600_000)
 }
@@ -207,16 +207,17 @@ async fn a_complete_query_may_wait_for_its_turn_while_slots_are_scarce() {
 
 #[tokio::test(start_paused = true)]
 async fn a_trickle_does_not_keep_the_overdraft_from_others() {
-    let account = account();
+    let memory_pool = memory_pool();
     let (_tell, awaited) = oneshot::channel();
-    let mut first = serve_at_cost_of(account.clone(), Echo { awaited: vec![awaited] }, ROOMY, 100);
+    let mut first =
+        serve_at_cost_of(memory_pool.clone(), Echo { awaited: vec![awaited] }, ROOMY, 100);
     first.send(&[&oversized("w")]).await;
     tokio::time::sleep(STALL / 2).await;
     first.send(&["n"]).await;
     tokio::time::sleep(STALL / 4).await;
 
     let started = Instant::now();
-    let mut second = serve_at_cost_of(account, Echo { awaited: Vec::new() }, ROOMY, 100);
+    let mut second = serve_at_cost_of(memory_pool, Echo { awaited: Vec::new() }, ROOMY, 100);
     second.send(&[&oversized("a")]).await;
     second.receives(&oversized("a")).await;
     assert!(started.elapsed() < STALL / 2, "the small request has extended the overdraft");
@@ -238,11 +239,11 @@ impl RequestHandler for Parking {
 
 #[tokio::test(start_paused = true)]
 async fn small_requests_that_park_much_memory_stop_at_the_room_of_their_tenant() {
-    let account = account();
-    let mut served = serve_at_cost_of(account.clone(), Parking, ROOMY, 100);
+    let memory_pool = memory_pool();
+    let mut served = serve_at_cost_of(memory_pool.clone(), Parking, ROOMY, 100);
     served.send(&["p"; 100]).await;
     tokio::time::sleep(STALL).await;
-    let held = account.held(Holding::Requests);
+    let held = memory_pool.held(MemoryCategory::Requests);
     assert!((600_000..700_000).contains(&held), "{held}");
 }
 
@@ -259,16 +260,16 @@ impl RequestHandler for Listing {
     }
 }
 
-/// Each connection kept one response beyond the room of its tenant.
+/// Each connection kept one response beyond the headroom of its tenant.
 #[tokio::test(start_paused = true)]
 async fn queries_on_many_connections_stop_at_the_room_of_their_tenant() {
-    let account = account();
-    let mut all = [(); 20].map(|()| serve_at_cost_of(account.clone(), Listing, ROOMY, 100));
+    let memory_pool = memory_pool();
+    let mut all = [(); 20].map(|()| serve_at_cost_of(memory_pool.clone(), Listing, ROOMY, 100));
     for served in &mut all {
         served.send(&["a", "b"]).await;
     }
     tokio::time::sleep(STALL / 2).await;
-    let held = account.held(Holding::Responses);
+    let held = memory_pool.held(MemoryCategory::Responses);
     assert!((1..1 << 20).contains(&held), "{held}");
 
     let responses = ["a", "b"].map(|text| text.repeat(200_000)).concat();
@@ -277,8 +278,8 @@ async fn queries_on_many_connections_stop_at_the_room_of_their_tenant() {
 
 #[tokio::test(start_paused = true)]
 async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeout() {
-    let accounts = Accounts::new(1 << 20, Arc::default());
-    let [eve, ada] = ["eve", "ada"].map(|name| accounts.of(&Tenant::Principal(name.into())));
+    let memory_pools = MemoryPools::new(1 << 20, Arc::default());
+    let [eve, ada] = ["eve", "ada"].map(|name| memory_pools.of(&Tenant::Principal(name.into())));
     let (_tell, awaited) = oneshot::channel();
     let mut first = serve_at_cost_of(eve, Echo { awaited: vec![awaited] }, ROOMY, 100);
     first.send(&[&oversized("w")]).await;
@@ -291,14 +292,16 @@ async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeo
     assert!(started.elapsed() < STALL / 4);
 }
 
-/// Returns the accounts of this many addresses, which share 1 MiB.
-fn addresses(count: u8) -> Vec<Account> {
-    let accounts = Accounts::new(1 << 20, Arc::default());
-    (0..count).map(|it| accounts.of(&Tenant::Address(Ipv4Addr::new(10, 0, 0, it).into()))).collect()
+/// Returns the memory pools of this many addresses, which share 1 MiB.
+fn addresses(count: u8) -> Vec<MemoryPool> {
+    let memory_pools = MemoryPools::new(1 << 20, Arc::default());
+    (0..count)
+        .map(|it| memory_pools.of(&Tenant::Address(Ipv4Addr::new(10, 0, 0, it).into())))
+        .collect()
 }
 
-fn echo_at_cost_of(account: &Account) -> Served {
-    serve_at_cost_of(account.clone(), Echo { awaited: Vec::new() }, ROOMY, 100)
+fn echo_at_cost_of(memory_pool: &MemoryPool) -> Served {
+    serve_at_cost_of(memory_pool.clone(), Echo { awaited: Vec::new() }, ROOMY, 100)
 }
 
 impl Served {
@@ -320,27 +323,27 @@ impl Served {
     }
 }
 
-/// Half-received requests filled the room, and the broker closed the connections that it had paused.
+/// Half-received requests filled the headroom, and the broker closed the connections that it had paused.
 #[tokio::test(start_paused = true)]
 async fn slow_senders_that_exceed_the_budget_together_all_finish() {
-    for accounts in [addresses(30), vec![account(); 30]] {
-        let all = accounts.iter().map(|account| echo_at_cost_of(account).send_slowly());
+    for memory_pools in [addresses(30), vec![memory_pool(); 30]] {
+        let all = memory_pools.iter().map(|memory_pool| echo_at_cost_of(memory_pool).send_slowly());
         futures::future::join_all(all).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
-    let accounts = addresses(11);
-    let mut huge: Vec<_> = accounts[1..].iter().map(echo_at_cost_of).collect();
+    let memory_pools = addresses(11);
+    let mut huge: Vec<_> = memory_pools[1..].iter().map(echo_at_cost_of).collect();
     for served in &mut huge {
         served.begin(1_000_000, 60_000).await;
     }
     tokio::time::sleep(SHORT).await;
-    assert_eq!(accounts.iter().filter(|it| it.held(Holding::Requests) > 0).count(), 1);
+    assert_eq!(memory_pools.iter().filter(|it| it.held(MemoryCategory::Requests) > 0).count(), 1);
 
     let started = Instant::now();
-    let mut honest = echo_at_cost_of(&accounts[0]);
+    let mut honest = echo_at_cost_of(&memory_pools[0]);
     honest.send(&[&"n".repeat(150_000), "a"]).await;
     honest.receives("a").await;
     assert!(started.elapsed() < REVIEW_INTERVAL);
@@ -348,8 +351,8 @@ async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
 
 #[tokio::test(start_paused = true)]
 async fn a_trickle_after_a_burst_loses_its_room_to_another_tenant_within_seconds() {
-    let accounts = addresses(2);
-    let mut hostile = echo_at_cost_of(&accounts[0]);
+    let memory_pools = addresses(2);
+    let mut hostile = echo_at_cost_of(&memory_pools[0]);
     hostile.begin(1_000_000, 900_000).await;
     let Served { mut client, closed, _shutdown } = hostile;
     tokio::spawn(async move {
@@ -359,38 +362,38 @@ async fn a_trickle_after_a_burst_loses_its_room_to_another_tenant_within_seconds
     });
 
     let started = Instant::now();
-    let mut honest = echo_at_cost_of(&accounts[1]);
+    let mut honest = echo_at_cost_of(&memory_pools[1]);
     honest.send(&[&oversized("n"), "a"]).await;
     honest.receives("a").await;
     assert!(started.elapsed() < Duration::from_secs(7));
     assert!(matches!(closed.await, Ok(Closed::Stalled)));
 }
 
-/// Each connection kept 64 KB without a charge, even before its login.
+/// Each connection kept 64 KB without a reservation, even before its login.
 #[tokio::test(start_paused = true)]
 async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charged() {
-    let account = account();
-    let mut sender = echo_at_cost_of(&account);
+    let memory_pool = memory_pool();
+    let mut sender = echo_at_cost_of(&memory_pool);
     sender.begin(64_000, 63_000).await;
-    let mut reader = echo_at_cost_of(&account);
+    let mut reader = echo_at_cost_of(&memory_pool);
     // The pipe takes 64 KiB of the responses.
     reader.send(&["a".repeat(10_000).as_str(); 10]).await;
     tokio::time::sleep(REVIEW_INTERVAL * 2).await;
-    assert!(account.held(Holding::Requests) >= 64_000);
-    assert!(account.held(Holding::Responses) >= 30_000);
+    assert!(memory_pool.held(MemoryCategory::Requests) >= 64_000);
+    assert!(memory_pool.held(MemoryCategory::Responses) >= 30_000);
 }
 
 /// The review that an earlier request had planned closed the connection, however young the response was.
 #[tokio::test(start_paused = true)]
 async fn a_surplus_response_has_a_whole_second_to_be_sent() {
     for (unread_for, is_closed) in [(REVIEW_INTERVAL / 2, false), (REVIEW_INTERVAL + SHORT, true)] {
-        let account = account();
+        let memory_pool = memory_pool();
         let (tell, awaited) = oneshot::channel();
         let echo = Echo { awaited: vec![awaited] };
-        let mut served = serve_at_cost_of(account.clone(), echo, ROOMY, 100);
+        let mut served = serve_at_cost_of(memory_pool.clone(), echo, ROOMY, 100);
         served.send(&[&oversized("w")]).await;
         tokio::time::sleep(REVIEW_INTERVAL * 3 / 4).await;
-        let _others = account.charge(Holding::Responses, 600_000);
+        let _others = memory_pool.reserve(MemoryCategory::Responses, 600_000);
         tell.send(()).expect("the request is waiting");
         tokio::time::sleep(unread_for).await;
         assert_eq!(served.closed.is_finished(), is_closed);

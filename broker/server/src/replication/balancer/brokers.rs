@@ -133,7 +133,8 @@ impl BrokerBalancer {
         let batch = self.waiting.drain(..BATCH_MAX.min(self.waiting.len()));
         let batch: Vec<Move> = batch.filter(|one| replicas(image, one).is_some()).collect();
         for (one, id) in batch.iter().flat_map(|one| one.added().map(move |id| (one, id))) {
-            let left = rooms.get(&id).and_then(|room| room.checked_sub(one.partition.bytes));
+            let left =
+                rooms.get(&id).and_then(|headroom| headroom.checked_sub(one.partition.bytes));
             rooms.insert(id, left.ok_or_else(|| format!("broker {id} is running out of space"))?);
         }
         let moves = batch.iter().map(|Move { partition: before, replicas }| {
@@ -198,5 +199,5 @@ async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
 fn open(survey: &Survey) -> BTreeMap<NodeId, u64> {
     let brokers = survey.brokers.iter().map(|(id, surveyed)| surveyed.broker(*id));
     let open = brokers.filter(|broker| broker.state == State::Open);
-    open.map(|broker| (broker.id, broker.room.unwrap_or(u64::MAX))).collect()
+    open.map(|broker| (broker.id, broker.headroom.unwrap_or(u64::MAX))).collect()
 }

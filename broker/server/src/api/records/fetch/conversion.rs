@@ -17,10 +17,10 @@ use protocol::ids::Offset;
 use protocol::messages::FetchResponse;
 
 use super::{Attempt, FetchContext};
-use crate::api::meter::Payer;
+use crate::api::meter::QuotaOwner;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
-use crate::scheduling::Account;
-use crate::telemetry::choices::Holding;
+use crate::scheduling::MemoryPool;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
@@ -36,7 +36,11 @@ const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
     /// Runs the fetch, and converts its records at the consumer's expense.
-    pub(super) async fn converted(mut self, format: Format, account: Payer) -> FetchResponse {
+    pub(super) async fn converted(
+        mut self,
+        format: Format,
+        memory_pool: QuotaOwner,
+    ) -> FetchResponse {
         let metrics = Arc::clone(&self.broker.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
         // The response stays in memory until the consumer has read it.
@@ -49,7 +53,7 @@ impl FetchContext {
             false => 0,
         };
         wanted.rotate_left(first);
-        let mut attempt = self.read_messages(format, &account).await;
+        let mut attempt = self.read_messages(format, &memory_pool).await;
         attempt.results.rotate_right(first);
         self.respond(attempt)
     }
@@ -72,7 +76,7 @@ impl FetchContext {
     }
 
     /// Reads and converts until there is something to report, or the time is up.
-    async fn read_messages(&mut self, format: Format, account: &Payer) -> Attempt {
+    async fn read_messages(&mut self, format: Format, memory_pool: &QuotaOwner) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {
@@ -83,19 +87,20 @@ impl FetchContext {
             }
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
             let (left, memory, stored) =
-                (self.limits.bytes_max, self.account.clone(), attempt.records_len());
+                (self.limits.bytes_max, self.memory_pool.clone(), attempt.records_len());
             let round =
                 Round { format, memory, attempt, wanted, left, skips: Vec::new(), large: None };
             let records = &self.broker.records;
-            let mut round = account.run(&records.conversions, move || round.convert_small()).await;
+            let mut round =
+                memory_pool.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
                 let len_max = self.broker.unpacking().held_len_max().min(UNPACKED_LEN_MAX);
                 let convert = move || round.convert_large(len_max);
-                round = account.run(&records.decompressions, convert).await;
+                round = memory_pool.run(&records.decompressions, convert).await;
             }
             let Round { attempt, skips, .. } = round;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
-            account.charge_discarded(stored.saturating_sub(attempt.records_len()));
+            memory_pool.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_news =
                 attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
             if !has_news && skips.is_empty() {
@@ -127,8 +132,8 @@ impl Attempt {
 /// The conversion of one attempt.
 struct Round {
     format: Format,
-    /// The account of the consumer.
-    memory: Account,
+    /// The memory pool of the consumer.
+    memory: MemoryPool,
     attempt: Attempt,
     /// The requests, in the order of the attempt's results.
     wanted: Vec<PartitionRequest>,
@@ -152,7 +157,7 @@ struct Skip {
 impl Round {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
-        let is_scarce = !self.memory.has_room(SCARCE_LEN_MAX);
+        let is_scarce = !self.memory.has_headroom(SCARCE_LEN_MAX);
         let len_max = if is_scarce { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
         let mut budget = Budget::for_batches_up_to(len_max);
         for place in 0..self.wanted.len() {
@@ -167,7 +172,7 @@ impl Round {
 
     fn convert_large(mut self, len_max: usize) -> Self {
         if let Some((place, stored)) = self.large.take()
-            && self.memory.has_room(SCARCE_LEN_MAX)
+            && self.memory.has_headroom(SCARCE_LEN_MAX)
             && !self.convert(place, stored, &mut Budget::for_batches_up_to(len_max))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
@@ -188,7 +193,8 @@ impl Round {
             Ok(set) => {
                 self.left = self.left.saturating_sub(set.messages.len());
                 records.hosted.metrics.fetch_conversions.add(set.count);
-                records.memory = Some(self.memory.charge(Holding::Responses, set.messages.len()));
+                records.memory =
+                    Some(self.memory.reserve(MemoryCategory::Responses, set.messages.len()));
                 records.bytes = set.messages.into();
             }
             Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,

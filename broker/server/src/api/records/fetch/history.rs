@@ -1,7 +1,7 @@
 //! Fetches below the local start. The leader serves them from the cache, and a follower sends the consumer to the leader.
 //!
 //! A partition that waits for the store has an empty result, and never holds up the others. Its records are still wanted, so a session
-//! reads it in each pass that has room.
+//! reads it in each pass that has headroom.
 
 use engine::partition::{FetchPass, Fetched, PartitionRequest, RemotePlan};
 use protocol::ErrorCode;
@@ -11,7 +11,7 @@ use super::results::Records;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::reads;
 use crate::logs::remote::cache::NotRead;
-use crate::telemetry::choices::Holding;
+use crate::telemetry::choices::MemoryCategory;
 
 impl FetchContext {
     /// Takes the records if the cache has them. A failure does not end the wait of the fetch, or its client would retry in a loop.
@@ -21,10 +21,16 @@ impl FetchContext {
         plan: &RemotePlan,
         pass: &mut FetchPass,
     ) -> Result<(), ErrorCode> {
-        match reads::remote(&self.broker.partitions, self.account.tenant(), &records.hosted, plan) {
+        match reads::remote(
+            &self.broker.partitions,
+            self.memory_pool.tenant(),
+            &records.hosted,
+            plan,
+        ) {
             Ok(chunk) => {
                 pass.note_remote(chunk.bytes.len());
-                records.memory = Some(self.account.charge(Holding::Responses, chunk.bytes.len()));
+                records.memory =
+                    Some(self.memory_pool.reserve(MemoryCategory::Responses, chunk.bytes.len()));
                 (records.bytes, records.aborted) = (chunk.bytes, chunk.aborted);
             }
             Err(NotRead::Pending(arrival)) => records.arrival = Some(arrival),

@@ -1,4 +1,4 @@
-//! Loads the records of a fetch: within the tenant's room, and checked for damage.
+//! Loads the records of a fetch: within the tenant's headroom, and checked for damage.
 
 use bytes::Bytes;
 use engine::partition::FetchLimits;
@@ -9,8 +9,8 @@ use super::results::Records;
 use super::{Attempt, FetchContext};
 use crate::logs::reads;
 use crate::logs::reads::joined;
-use crate::scheduling::Charge;
-use crate::telemetry::choices::Holding;
+use crate::scheduling::Reservation;
+use crate::telemetry::choices::MemoryCategory;
 
 impl FetchContext {
     /// Returns the limits of the request, for a response with at most `bytes_max` of records.
@@ -22,19 +22,21 @@ impl FetchContext {
     }
 
     /// Waits until the tenant may have the records of an attempt whose first batch exceeds its
-    /// room. If that takes too long, the result has no records, and the client fetches again.
-    pub(super) async fn await_overcommit(&mut self, mut attempt: Attempt) -> Attempt {
+    /// headroom. If that takes too long, the result has no records, and the client fetches again.
+    pub(super) async fn await_oversize_permit(&mut self, mut attempt: Attempt) -> Attempt {
         let bytes = attempt.charged_bytes();
         attempt.release_records();
         // A conversion makes several attempts, and must not wait for its own permit.
-        self.overcommit = None;
-        let Some(permit) = self.account.overcommit(bytes).await else { return attempt };
+        self.oversize = None;
+        let Some(permit) = self.memory_pool.acquire_oversize_permit(bytes).await else {
+            return attempt;
+        };
         let mut repeated = self.attempt_within(attempt.affordable_bytes);
         // Another partition may come first now, with an even larger batch.
         if repeated.charged_bytes() > permit.bytes() {
             repeated.release_records();
         } else {
-            self.overcommit = Some(permit);
+            self.oversize = Some(permit);
         }
         repeated
     }
@@ -46,7 +48,8 @@ impl FetchContext {
         plan: ReadPlan,
     ) -> Result<(), ErrorCode> {
         let metrics = &self.broker.metrics;
-        records.memory = Some(self.account.charge(Holding::Responses, plan.bytes_len()));
+        records.memory =
+            Some(self.memory_pool.reserve(MemoryCategory::Responses, plan.bytes_len()));
         let Some(pieces) = plan.try_resident() else {
             metrics.totals.cold_reads.increment();
             records.cold = Some(Box::new(plan));
@@ -68,16 +71,20 @@ impl FetchContext {
             let Ok(records) = &mut result.outcome else { continue };
             let Some(plan) = records.cold.take() else { continue };
             let place = (&records.hosted, records.from);
-            let accepted =
-                match reads::load_cold(&self.broker.partitions, self.account.tenant(), place, plan)
-                    .await
-                {
-                    Ok(bytes) => self.accept(records, bytes),
-                    Err(error) => {
-                        failed.push((records.hosted.id.clone(), error));
-                        Err(ErrorCode::KafkaStorageError)
-                    }
-                };
+            let accepted = match reads::load_cold(
+                &self.broker.partitions,
+                self.memory_pool.tenant(),
+                place,
+                plan,
+            )
+            .await
+            {
+                Ok(bytes) => self.accept(records, bytes),
+                Err(error) => {
+                    failed.push((records.hosted.id.clone(), error));
+                    Err(ErrorCode::KafkaStorageError)
+                }
+            };
             if let Err(code) = accepted {
                 result.outcome = Err(code);
             }
@@ -115,11 +122,11 @@ impl Attempt {
     /// Returns the size of its records, including those that have yet to be read.
     fn charged_bytes(&self) -> usize {
         let read = self.results.iter().filter_map(|result| result.outcome.as_deref().ok());
-        read.filter_map(|records| records.memory.as_ref()).map(Charge::bytes).sum()
+        read.filter_map(|records| records.memory.as_ref()).map(Reservation::bytes).sum()
     }
 
-    /// Returns whether its first batch exceeds the room of its tenant.
-    pub(super) fn needs_overcommit(&self) -> bool {
+    /// Returns whether its first batch exceeds the headroom of its tenant.
+    pub(super) fn needs_oversize_permit(&self) -> bool {
         self.charged_bytes() > self.affordable_bytes
     }
 

@@ -44,11 +44,11 @@ use super::leader_hints;
 use super::resources::affordable_bytes;
 use crate::Broker;
 use crate::access::clients::Activity;
-use crate::api::meter::{Meter, Payer};
+use crate::api::meter::{Meter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::ready_list::Subscription;
-use crate::scheduling::{Account, OvercommitPermit, PermitSlot};
+use crate::scheduling::{MemoryPool, OversizePermit, PermitSlot};
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
 const DEDUPLICATE_ABOVE: usize = 1_000;
@@ -98,7 +98,7 @@ impl Api for FetchRequest {
         if !is_consumer {
             call.peer.claim_node(call.broker);
         }
-        let account = call.peer.account(call.broker);
+        let memory_pool = call.peer.memory_pool(call.broker);
         let mut session = session_request(request, version, reader, call.peer.principal());
         // A session uses memory, so it is kept only if all topics are valid and the client may read them.
         session.may_keep = session
@@ -106,11 +106,11 @@ impl Api for FetchRequest {
             .iter()
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
         let Broker { records, platform, .. } = &**call.broker;
-        let opened = match records.fetch_sessions.open(platform.clock.instant(), &account, session)
-        {
-            Ok(opened) => opened,
-            Err(code) => return Stage::Ready(response::failed(code)),
-        };
+        let opened =
+            match records.fetch_sessions.open(platform.clock.instant(), &memory_pool, session) {
+                Ok(opened) => opened,
+                Err(code) => return Stage::Ready(response::failed(code)),
+            };
         // An incremental request is small, however many partitions it waits for.
         call.peer.request_cost += opened.partitions() * WAITING_PARTITION_BYTES;
         if !is_consumer {
@@ -134,15 +134,15 @@ impl Api for FetchRequest {
             wait,
             responder,
             meter: meter.clone(),
-            account,
-            overcommit: None,
+            memory_pool,
+            oversize: None,
             permit_slot: call.peer.permit_slot.clone(),
             activity: call.peer.activity(),
         };
         let stage = match Format::of_fetch(version) {
             None => fetch.first_attempt(),
             Some(format) => {
-                Stage::waiting(fetch.converted(format, Payer::new(&call, meter.clone())))
+                Stage::waiting(fetch.converted(format, QuotaOwner::new(&call, meter.clone())))
             }
         };
         let Some(meter) = meter else { return stage };
@@ -168,9 +168,9 @@ struct FetchContext {
     wait: Duration,
     responder: Responder,
     meter: Option<Meter>,
-    account: Account,
-    /// The permit for records beyond the room of the tenant.
-    overcommit: Option<OvercommitPermit>,
+    memory_pool: MemoryPool,
+    /// The permit for records beyond the headroom of the tenant.
+    oversize: Option<OversizePermit>,
     permit_slot: PermitSlot,
     activity: Option<Arc<Activity>>,
 }
@@ -180,7 +180,7 @@ struct Attempt {
     results: Vec<PartitionResult>,
     /// Identifies the pass in the session, if there is one.
     pass: PassId,
-    /// The bytes of records for which the tenant had room.
+    /// The bytes of records for which the tenant had headroom.
     affordable_bytes: usize,
     /// True if there is enough data for a response.
     is_enough: bool,
@@ -206,7 +206,7 @@ impl FetchContext {
     fn first_attempt(mut self) -> Stage<FetchResponse> {
         let mut attempt = self.attempt();
         let is_resident = attempt.results.iter().all(PartitionResult::is_resident);
-        if attempt.is_enough && is_resident && !attempt.needs_overcommit() {
+        if attempt.is_enough && is_resident && !attempt.needs_oversize_permit() {
             return Stage::Ready(self.respond(attempt));
         }
         // The rest runs only after the connection's earlier requests, which a consumer can delay at will.
@@ -235,8 +235,8 @@ impl FetchContext {
                 attempt = self.attempt();
             }
         }
-        if attempt.needs_overcommit() {
-            attempt = Box::pin(self.await_overcommit(attempt)).await;
+        if attempt.needs_oversize_permit() {
+            attempt = Box::pin(self.await_oversize_permit(attempt)).await;
         }
         self.load_cold(&mut attempt).await;
         attempt
@@ -244,7 +244,7 @@ impl FetchContext {
 
     /// Plans a read of every requested partition or, in a session, of those that may have something to report.
     fn attempt(&mut self) -> Attempt {
-        self.attempt_within(affordable_bytes(&self.account))
+        self.attempt_within(affordable_bytes(&self.memory_pool))
     }
 
     fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
@@ -259,14 +259,14 @@ impl FetchContext {
         };
         let pass_id = match self.responder.session().cloned() {
             Some(session) => {
-                let (terms, has_room) = (self.terms(&image), visits.pass.has_room());
+                let (terms, has_headroom) = (self.terms(&image), visits.pass.has_headroom());
                 let mut session = session.lock();
                 if session.partitions() > 0 {
                     visits.pass.note_unvisited();
                 }
-                session.pass(terms, has_room, |key, wanted, subscription| {
+                session.pass(terms, has_headroom, |key, wanted, subscription| {
                     self.visit(&mut visits, (key.clone(), wanted), Some(subscription));
-                    visits.pass.has_room()
+                    visits.pass.has_headroom()
                 })
             }
             None => {
@@ -458,7 +458,7 @@ impl FetchContext {
     }
 
     fn respond(&mut self, mut attempt: Attempt) -> FetchResponse {
-        if let Some(permit) = self.overcommit.take() {
+        if let Some(permit) = self.oversize.take() {
             self.permit_slot.put(permit);
         }
         self.load_aborted(&mut attempt);

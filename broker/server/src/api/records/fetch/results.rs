@@ -15,7 +15,7 @@ use crate::api::records::fetch_sessions::Key;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::remote::cache::Arrival;
 use crate::logs::{Partitions, reads};
-use crate::scheduling::Charge;
+use crate::scheduling::Reservation;
 
 /// The result for one partition.
 pub(super) struct PartitionResult {
@@ -44,7 +44,7 @@ pub(super) struct Records {
     /// Set if the records are on their way from the store.
     pub(super) arrival: Option<Arrival>,
     /// Pays for the records until the response is built. The connection pays from then on.
-    pub(super) memory: Option<Charge>,
+    pub(super) memory: Option<Reservation>,
 }
 
 impl PartitionResult {

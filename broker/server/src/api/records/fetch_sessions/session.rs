@@ -3,7 +3,7 @@
 //! | a partition is | if | a fetch reads it |
 //! |---|---|---|
 //! | due | the client has named it, it has changed, or its last result must be repeated | always |
-//! | in the backlog | its records were withheld, or did not fit | while the response has room |
+//! | in the backlog | its records were withheld, or did not fit | while the response has headroom |
 //! | idle | the client knows all about it | not at all, until it puts itself on the [`ReadyList`] |
 //!
 //! Several fetches of a session may be in progress, and any of them may be abandoned. So a partition stays due until a response has
@@ -23,8 +23,8 @@ use protocol::ids::{NodeId, TopicName};
 use super::{Cached, Key, SessionRequest, TopicKey};
 use crate::logs::hosted::HostedPartition;
 use crate::logs::ready_list::{Changes, ReadyList, Subscription};
-use crate::scheduling::{Account, Charge};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{MemoryPool, Reservation};
+use crate::telemetry::choices::MemoryCategory;
 
 /// The maximum number of partitions in a session. Each request may add some, so there would be no limit otherwise.
 pub(super) const PARTITIONS_MAX: usize = 120_000;
@@ -50,7 +50,7 @@ pub(crate) struct Session {
     passes: u64,
     /// The terms of the last pass.
     terms: Option<Terms>,
-    charge: Charge,
+    reservation: Reservation,
 }
 
 #[derive(Debug)]
@@ -112,11 +112,11 @@ impl Session {
     pub(super) fn new(
         wanted: &[(Key, PartitionRequest)],
         ready: Arc<ReadyList>,
-        account: &Account,
+        memory_pool: &MemoryPool,
     ) -> Option<Self> {
         let entries = wanted.iter().map(|(key, wanted)| (key.clone(), Entry::new(*wanted, 0)));
         let partitions: IndexMap<Key, Entry> = entries.collect();
-        let charge = account.try_keep(Holding::Sessions, bytes(&partitions))?;
+        let reservation = memory_pool.try_keep(MemoryCategory::Sessions, bytes(&partitions))?;
         Some(Self {
             next_epoch: 1,
             fetches: 0,
@@ -127,7 +127,7 @@ impl Session {
             first: 0,
             passes: 0,
             terms: None,
-            charge,
+            reservation,
         })
     }
 
@@ -167,7 +167,7 @@ impl Session {
         request.forgotten.iter().for_each(|key| self.forget(key));
         Ok(request.may_keep
             && self.partitions.len() <= PARTITIONS_MAX
-            && self.charge.try_resize(bytes(&self.partitions)))
+            && self.reservation.try_resize(bytes(&self.partitions)))
     }
 
     fn want(&mut self, key: Key, wanted: PartitionRequest) {
@@ -206,11 +206,11 @@ impl Session {
     }
 
     /// Calls `read` for each partition that a fetch must read, in the session's order. `read` must renew the subscription unless it
-    /// fails, and returns whether the response still has room.
+    /// fails, and returns whether the response still has headroom.
     pub(crate) fn pass(
         &mut self,
         terms: Terms,
-        mut has_room: bool,
+        mut has_headroom: bool,
         mut read: impl FnMut(&Key, &PartitionRequest, Subscription<'_>) -> bool,
     ) -> PassId {
         let Changes { slots, wakes } = self.ready.take();
@@ -225,12 +225,12 @@ impl Session {
         let (mut due, mut backlog) = (rotated(&self.due, first), rotated(&self.backlog, first));
         loop {
             let next_due = due.peek().map_or(usize::MAX, place);
-            let waiting = backlog.next_if(|slot| has_room && place(slot) <= next_due);
+            let waiting = backlog.next_if(|slot| has_headroom && place(slot) <= next_due);
             let Some(slot) = waiting.or_else(|| due.next()) else { break };
             let (key, entry) = self.partitions.get_index_mut(slot).expect("the slot is in use");
             entry.read_in = self.passes;
             let subscription = Subscription { list: &self.ready, slot, hosted: &mut entry.hosted };
-            has_room = read(key, &entry.wanted, subscription);
+            has_headroom = read(key, &entry.wanted, subscription);
         }
         PassId { number: self.passes, wakes }
     }

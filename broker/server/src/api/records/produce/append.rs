@@ -86,10 +86,10 @@ impl ProduceContext {
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
         broker.peers.clock_check.witness(batch.header().max_timestamp, now);
-        let over_quota = self.account.why_full(&hosted.id.topic, 1.0);
+        let over_quota = self.memory_pool.why_full(&hosted.id.topic, 1.0);
         // Tombstones can carry any amount of data in their keys and headers.
         let only_deletes = over_quota.is_some()
-            && self.account.why_full(&hosted.id.topic, 2.0).is_none()
+            && self.memory_pool.why_full(&hosted.id.topic, 2.0).is_none()
             && has_only_tombstones(&batch);
         let mut partition = hosted.lock()?;
         // Any other error would keep the client here, while another broker may lead or be about to.
@@ -131,9 +131,9 @@ impl ProduceContext {
         });
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
         if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {
-            hosted.producer_charges.lock().add(
+            hosted.producer_reservations.lock().add(
                 &broker.stored_state,
-                &self.account.tenant,
+                &self.memory_pool.tenant,
                 producer,
             );
         }
@@ -201,8 +201,8 @@ impl ProduceContext {
         }
         let first = (producer, batch.header().base_sequence);
         let now = self.broker.platform.clock.instant();
-        let mut charges = hosted.producer_charges.lock();
-        if charges.admit(&self.broker.stored_state, &self.account.tenant, first, now) {
+        let mut reservations = hosted.producer_reservations.lock();
+        if reservations.admit(&self.broker.stored_state, &self.memory_pool.tenant, first, now) {
             return Ok(Some(producer));
         }
         // The refusal must expire, even if nothing is ever appended.

@@ -37,7 +37,7 @@ use super::writer::Writer;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
-use crate::api::meter::{Meter, Payer};
+use crate::api::meter::{Meter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, HostedTopic};
 use crate::logs::topic::produce_rules;
@@ -76,7 +76,7 @@ impl Api for ProduceRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
         let Some(meter) = Meter::of(&call) else { return produce(&call, request, None) };
-        charge(&meter, &request);
+        reserve(&meter, &request);
         let stage = produce(&call, request, Some(&meter));
         // The connection may have begun to pause by the time that the response is complete.
         let pause = meter.throttle_time();
@@ -85,7 +85,7 @@ impl Api for ProduceRequest {
 }
 
 /// Charges the records of a request to the quotas of its client and its topics.
-fn charge(meter: &Meter, request: &ProduceRequest) {
+fn reserve(meter: &Meter, request: &ProduceRequest) {
     let topics = request.topic_data.iter().map(|topic| {
         let records = topic.partition_data.iter();
         let records = records.filter_map(|partition| partition.records.as_ref());
@@ -105,7 +105,7 @@ fn produce(
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         writer: Writer::of(call),
-        account: Payer::new(call, meter.cloned()),
+        memory_pool: QuotaOwner::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
         lease: call.broker.peers.lease.current(),
@@ -117,9 +117,11 @@ fn produce(
         return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
     }
     let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
-    let account = context.account.clone();
+    let memory_pool = context.memory_pool.clone();
     let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
-    Stage::Running(Box::pin(async move { account.run(&broker.records.conversions, convert).await }))
+    Stage::Running(Box::pin(
+        async move { memory_pool.run(&broker.records.conversions, convert).await },
+    ))
 }
 
 /// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
@@ -144,7 +146,7 @@ fn validate_and_append(
             return context.append(topics);
         }
         let queue = &broker.records.decompressions;
-        context.account.clone().run(queue, move || context.append(topics)).await
+        context.memory_pool.clone().run(queue, move || context.append(topics)).await
     }))
 }
 
@@ -155,7 +157,7 @@ struct ProduceContext {
     listener: Arc<str>,
     version: i16,
     writer: Writer,
-    account: Payer,
+    memory_pool: QuotaOwner,
     activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,

@@ -43,7 +43,7 @@ impl ProduceContext {
     /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and refuses their records if that fails.
     pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [AcceptedTopic]) {
         let adds = self.version >= TXN_V2_SINCE;
-        let tenant = &self.account.tenant;
+        let tenant = &self.memory_pool.tenant;
         let code = match self.broker.add_or_verify_transaction(tenant, requested, adds).await {
             Ok(()) => return,
             // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.

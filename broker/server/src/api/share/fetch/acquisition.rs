@@ -19,7 +19,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::call::Call;
 use crate::api::convert::duration;
-use crate::api::meter::{Meter, Payer};
+use crate::api::meter::{Meter, QuotaOwner};
 use crate::api::records::resources::affordable_bytes;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
@@ -28,8 +28,8 @@ use crate::logs::remote::cache::{Arrival, NotRead};
 use crate::queues::bell::Bell;
 use crate::queues::partition::{Attachment, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
-use crate::scheduling::{Charge, OvercommitPermit};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{OversizePermit, Reservation};
+use crate::telemetry::choices::MemoryCategory;
 
 /// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
 /// has then stored its start offset before the member sees its first empty response.
@@ -72,13 +72,13 @@ pub(super) struct Acquisition {
     broker: Arc<Broker>,
     session: Arc<Session>,
     permissions: Permissions,
-    account: Payer,
+    memory_pool: QuotaOwner,
     meter: Option<Meter>,
     /// Pays for the records until the response is built.
-    memory: Charge,
+    memory: Reservation,
     /// The bytes of records for which the tenant had room, and the permit for a larger first batch.
     affordable_bytes: usize,
-    overcommit: Option<OvercommitPermit>,
+    oversize: Option<OversizePermit>,
     bell: Arc<Bell>,
     /// The records that are on their way from the store. They are acquired only when they have arrived.
     arrivals: Vec<Arrival>,
@@ -112,16 +112,16 @@ impl Acquisition {
         state.fetches += 1;
         let quick_records = if fetches { state.pace.note_fetch(Instant::now()) } else { 0 };
         drop(state);
-        let memory = call.peer.account(&broker).charge(Holding::Responses, 0);
-        let affordable_bytes = affordable_bytes(memory.account());
+        let memory = call.peer.memory_pool(&broker).reserve(MemoryCategory::Responses, 0);
+        let affordable_bytes = affordable_bytes(memory.memory_pool());
         let limit = affordable_bytes.min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
             permissions: call.permissions.clone(),
-            account: Payer::new(call, meter.clone()),
+            memory_pool: QuotaOwner::new(call, meter.clone()),
             meter,
             memory,
             affordable_bytes,
-            overcommit: None,
+            oversize: None,
             bell: Arc::default(),
             arrivals: Vec::new(),
             seats: Vec::new(),
@@ -173,7 +173,7 @@ impl Acquisition {
     /// exceed the room of the tenant.
     pub(super) async fn run(
         mut self,
-    ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OvercommitPermit>) {
+    ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
         let (mut seats, mut has_ended) =
             (std::mem::take(&mut self.seats), self.session.has_ended.subscribe());
         let loaded_by = Instant::now() + LOAD_WAIT;
@@ -231,7 +231,7 @@ impl Acquisition {
         }
         self.deliveries
             .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
-        (self.deliveries, self.overcommit)
+        (self.deliveries, self.oversize)
     }
 
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting ones their parts of the backlog.
@@ -292,22 +292,28 @@ impl Acquisition {
         let mut chunk = self.read(&share, &turn, &offsets, is_last).await?;
         if let Some(bytes) = chunk.take_if(|chunk| !self.may_send(chunk)).map(|it| it.bytes.len()) {
             // The wait comes before the acquisition, so that no lock expires meanwhile.
-            self.overcommit = None;
-            self.overcommit = Box::pin(self.memory.account().overcommit(bytes)).await;
-            if self.overcommit.is_some() {
+            self.oversize = None;
+            self.oversize =
+                Box::pin(self.memory.memory_pool().acquire_oversize_permit(bytes)).await;
+            if self.oversize.is_some() {
                 chunk = Box::pin(self.read(&share, &turn, &offsets, is_last)).await?;
             }
         }
         let Some(chunk) = chunk.filter(|chunk| self.may_send(chunk)) else {
-            self.overcommit.take_if(|_| self.deliveries.is_empty());
+            self.oversize.take_if(|_| self.deliveries.is_empty());
             seat.watch.park(Some(&offsets));
             return Ok(());
         };
         let acquired = self.acquire(seat, &turn, &chunk).await?;
         if !acquired.is_empty() {
-            let bytes =
-                opening::select(&self.broker, &self.account, chunk, &acquired, turn.is_scattered())
-                    .await;
+            let bytes = opening::select(
+                &self.broker,
+                &self.memory_pool,
+                chunk,
+                &acquired,
+                turn.is_scattered(),
+            )
+            .await;
             let count = acquired[0].count;
             let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
@@ -322,13 +328,13 @@ impl Acquisition {
             self.deliveries.insert(place, Ok(delivery));
         }
         // A fetch that goes on waiting must not keep a permit.
-        self.overcommit.take_if(|_| self.deliveries.is_empty());
+        self.oversize.take_if(|_| self.deliveries.is_empty());
         Ok(())
     }
 
     /// Returns whether the tenant has room for these batches, or a permit.
     fn may_send(&self, chunk: &Chunk) -> bool {
-        let permitted = self.overcommit.as_ref().map_or(0, OvercommitPermit::bytes);
+        let permitted = self.oversize.as_ref().map_or(0, OversizePermit::bytes);
         chunk.bytes.len() <= self.affordable_bytes.max(permitted)
     }
 
@@ -343,7 +349,7 @@ impl Acquisition {
         let isolation = isolation(&turn.settings);
         let wanted = turn.bytes.max(2 * self.bytes_min);
         let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
-        let (partitions, tenant) = (&self.broker.partitions, &self.account.tenant);
+        let (partitions, tenant) = (&self.broker.partitions, &self.memory_pool.tenant);
         let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
         let chunk = match read {
             Ok(chunk) => chunk,
@@ -373,7 +379,8 @@ impl Acquisition {
         let has_gaps = chunk.batches.iter().any(opening::has_gaps);
         let open_from = turn.open_from.or(has_gaps.then_some(turn.from));
         let opened = open_from.map(|from| (from, Arc::clone(&turn.settings)));
-        let batches = opening::describe(&self.broker, &self.account, share, chunk, opened).await?;
+        let batches =
+            opening::describe(&self.broker, &self.memory_pool, share, chunk, opened).await?;
         let time = (self.broker.platform.clock.instant(), self.broker.peers.trusted_date());
         let (acquired, next) = share.with(|state| {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);

@@ -71,7 +71,7 @@ impl Api for ShareFetchRequest {
         let mut fetch = Box::pin(async move {
             let (deliveries, permit) = acquisition.run().await;
             let response = respond(exchange, added, deliveries, stored_by, activity).await;
-            (charge(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))), permit)
+            (reserve(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))), permit)
         });
         let mut task = JoinSet::new();
         match (&mut fetch).now_or_never() {
@@ -99,8 +99,8 @@ fn refusal(
     version: i16,
     error: &ApiError,
 ) -> Stage<ShareFetchResponse> {
-    let lacks_room = error.code == ErrorCode::ShareSessionLimitReached;
-    let wait = duration(if lacks_room { request.max_wait_ms } else { 0 });
+    let lacks_headroom = error.code == ErrorCode::ShareSessionLimitReached;
+    let wait = duration(if lacks_headroom { request.max_wait_ms } else { 0 });
     request.refuse(&Rejection::new(version, error.code, &error.message)).delayed(wait)
 }
 
@@ -255,7 +255,7 @@ fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activi
 }
 
 /// Charges the records to the quotas. The pause leaves the member time to acknowledge them.
-fn charge(
+fn reserve(
     meter: Option<Meter>,
     lock: Duration,
     response: ShareFetchResponse,

@@ -16,7 +16,7 @@ use protocol::batch::{
 use protocol::ids::{Offset, TimestampMs};
 
 use crate::Broker;
-use crate::api::meter::Payer;
+use crate::api::meter::QuotaOwner;
 use crate::logs::reads::{Chunk, OPENED_BYTES_MAX, joined};
 use crate::queues::partition::SharePartition;
 
@@ -47,7 +47,7 @@ pub(super) fn has_gaps(batch: &RecordBatch) -> bool {
 /// Describes the batches of a chunk. With `opened`, those that end after its offset get their records.
 pub(super) async fn describe(
     broker: &Broker,
-    account: &Payer,
+    memory_pool: &QuotaOwner,
     share: &Arc<SharePartition>,
     chunk: &Chunk,
     opened: Option<(i64, Arc<GroupSettings>)>,
@@ -78,7 +78,7 @@ pub(super) async fn describe(
         let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
         add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
     };
-    account.run(&broker.records.decompressions, open).await.map_err(|offset| {
+    memory_pool.run(&broker.records.decompressions, open).await.map_err(|offset| {
         broker.partitions.read_checks.insist(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
@@ -130,7 +130,7 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
 /// Otherwise, a batch with a thousand jobs would be sent a thousand times. A small batch is reduced only if `is_scattered`.
 pub(super) async fn select(
     broker: &Broker,
-    account: &Payer,
+    memory_pool: &QuotaOwner,
     chunk: Chunk,
     acquired: &[Acquired],
     is_scattered: bool,
@@ -183,7 +183,7 @@ pub(super) async fn select(
         };
         joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
     };
-    account.run(&broker.records.decompressions, rebuild).await
+    memory_pool.run(&broker.records.decompressions, rebuild).await
 }
 
 /// Returns a batch with only these records, as compaction would. It passes the earlier ones without copying anything.

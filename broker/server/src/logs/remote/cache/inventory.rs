@@ -90,7 +90,7 @@ struct Holder<K> {
 }
 
 /// The outcome of making room for a load.
-enum Room {
+enum EvictionOutcome {
     Made,
     /// The load must wait, and others may pass it.
     Refused,
@@ -180,9 +180,9 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
             let Item { owner, bytes, claim, .. } = &self.items[&key];
             let (owner, bytes, is_awaited) = (owner.clone(), *bytes, *claim == Claim::Awaited);
             match self.make_room((&owner, bytes, is_awaited), limits, now) {
-                Room::Made => {}
-                Room::Refused => continue,
-                Room::Reserved => return None,
+                EvictionOutcome::Made => {}
+                EvictionOutcome::Refused => continue,
+                EvictionOutcome::Reserved => return None,
             }
             self.change(key, |item| item.stage = Stage::Loading);
             self.steps += 1;
@@ -219,10 +219,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         (tenant, bytes, is_awaited): (&Tenant, usize, bool),
         Limits { capacity, share }: Limits,
         now: Instant,
-    ) -> Room {
+    ) -> EvictionOutcome {
         while let Some(own) = self.holders.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
             let victim = own.stale(now).or_else(|| own.least_needed().filter(|_| is_awaited));
-            let Some((_, key)) = victim else { return Room::Refused };
+            let Some((_, key)) = victim else { return EvictionOutcome::Refused };
             self.unlink(key);
         }
         while exceeds(self.used, bytes, capacity / 2)
@@ -239,11 +239,15 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
             };
             let victim = all().filter_map(|it| it.stale(now)).min().or_else(of_largest);
             let Some((_, key)) = victim else {
-                return if is_awaited { Room::Reserved } else { Room::Refused };
+                return if is_awaited {
+                    EvictionOutcome::Reserved
+                } else {
+                    EvictionOutcome::Refused
+                };
             };
             self.unlink(key);
         }
-        Room::Made
+        EvictionOutcome::Made
     }
 
     fn oldest_passed(&self) -> Option<(Instant, K)> {

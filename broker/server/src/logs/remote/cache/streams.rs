@@ -120,11 +120,11 @@ impl Pace {
     /// Returns the window for a read of `wanted` bytes, by a tenant that may hold `share` bytes.
     pub(super) fn window(self, share: usize, wanted: usize) -> Window {
         // A quarter is left for indexes, and for chunks that end with a large batch.
-        let room = (share - share / 4) / self.streams;
+        let headroom = (share - share / 4) / self.streams;
         let first = wanted.clamp(FIRST_BYTES_MIN, FIRST_BYTES_MAX);
-        let chunk = self.earned.saturating_mul(2).max(first).min(room / 3);
+        let chunk = self.earned.saturating_mul(2).max(first).min(headroom / 3);
         let chunk = chunk.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
-        let ahead = self.earned.saturating_mul(4).min(room.saturating_sub(chunk));
+        let ahead = self.earned.saturating_mul(4).min(headroom.saturating_sub(chunk));
         Window { chunk_bytes: chunk as u64, ahead_bytes: ahead as u64 }
     }
 }

@@ -109,8 +109,8 @@ impl Writer<'_> {
         let mut content = Content::default();
         while content.bytes < bytes_max {
             let Some((log_dir, group)) = take_group(&mut waiting) else { break };
-            let room = CHUNK_BYTES.min(bytes_max - content.bytes);
-            let read = move |partitions: &Partitions| read_chunk(partitions, group, room);
+            let headroom = CHUNK_BYTES.min(bytes_max - content.bytes);
+            let read = move |partitions: &Partitions| read_chunk(partitions, group, headroom);
             let Some(chunk) = in_turn(partitions, log_dir, read).await else { continue };
             content.add(chunk.slices, chunk.batches);
             chunk.rest.into_iter().rev().for_each(|unsent| waiting.push_front(unsent));
@@ -173,13 +173,13 @@ async fn in_turn<T: Send + 'static>(
     run_cold(partitions, &tenant, log_dir, move || read(&held)).await.ok()
 }
 
-/// Reads one partition after the other, until the batches fill `room`. Blocks.
-fn read_chunk(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut room: u64) -> Chunk {
+/// Reads one partition after the other, until the batches fill `headroom`. Blocks.
+fn read_chunk(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut headroom: u64) -> Chunk {
     let (mut slices, mut chunks) = (Vec::new(), Vec::new());
-    while room > 0 {
+    while headroom > 0 {
         let Some(mut unsent) = rest.pop_front() else { break };
-        let Some((slice, batches)) = unsent.read(partitions, room) else { continue };
-        room = room.saturating_sub(slice.bytes);
+        let Some((slice, batches)) = unsent.read(partitions, headroom) else { continue };
+        headroom = headroom.saturating_sub(slice.bytes);
         slices.push(slice);
         chunks.push(batches);
         if !unsent.is_empty() {

@@ -1,4 +1,4 @@
-//! The budget of memory and bandwidth that remote segments and incremental segments share. No client's account pays it.
+//! The budget of memory and bandwidth that remote segments and incremental segments share. No client's memory pool pays it.
 
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::sleep;

@@ -1,4 +1,4 @@
-//! Permits for responses that exceed the room of their tenant (docs/decisions/accounts.md).
+//! Permits for responses that exceed the headroom of their tenant (docs/decisions/memory-pools.md).
 //!
 //! A fetch must return its first batch at any size. If that does not fit, the fetch waits for a
 //! permit before it builds the response, and its connection keeps the permit until the response is
@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-use super::Account;
+use super::MemoryPool;
 
 /// The units of the broker's semaphore. They stand for the whole budget, which can change.
 pub(super) const BROKER_UNITS: u32 = 1024;
@@ -32,17 +32,17 @@ pub(super) struct Units {
     waiters: AtomicUsize,
 }
 
-/// The permission for one response beyond the room, until this is dropped.
+/// The permission for one response beyond the headroom, until this is dropped.
 #[derive(Debug)]
-pub(crate) struct OvercommitPermit {
-    account: Account,
+pub(crate) struct OversizePermit {
+    memory_pool: MemoryPool,
     bytes: usize,
     _units: [OwnedSemaphorePermit; 2],
 }
 
 /// Passes the permit of a response from its handler to its connection.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PermitSlot(Arc<Mutex<Option<Box<OvercommitPermit>>>>);
+pub(crate) struct PermitSlot(Arc<Mutex<Option<Box<OversizePermit>>>>);
 
 /// Counts a waiter until it is dropped.
 struct Waiter<'a>(&'a AtomicUsize);
@@ -70,25 +70,25 @@ impl Units {
     }
 }
 
-impl Account {
-    /// Waits until the tenant may build a response of `bytes` beyond its room. Returns `None` after
+impl MemoryPool {
+    /// Waits until the tenant may build a response of `bytes` beyond its headroom. Returns `None` after
     /// a few seconds.
-    pub(crate) async fn overcommit(&self, bytes: usize) -> Option<OvercommitPermit> {
-        let accounts = &self.0.accounts;
-        let units = bytes.div_ceil(accounts.budget().div_ceil(BROKER_UNITS as usize));
+    pub(crate) async fn acquire_oversize_permit(&self, bytes: usize) -> Option<OversizePermit> {
+        let memory_pools = &self.0.memory_pools;
+        let units = bytes.div_ceil(memory_pools.budget().div_ceil(BROKER_UNITS as usize));
         // One tenant never takes more than half, so it cannot keep another one waiting.
         let units = u32::try_from(units).unwrap_or(u32::MAX).min(BROKER_UNITS / 2);
         let acquire = async {
-            let of_tenant = self.0.overcommit.acquire(units.min(TENANT_UNITS)).await;
-            let of_broker = accounts.overcommit.acquire(units).await;
+            let of_tenant = self.0.oversize.acquire(units.min(TENANT_UNITS)).await;
+            let of_broker = memory_pools.oversize.acquire(units).await;
             [of_tenant, of_broker]
         };
         let units = timeout(WAIT_MAX, acquire).await.ok()?;
-        Some(OvercommitPermit { account: self.clone(), bytes, _units: units })
+        Some(OversizePermit { memory_pool: self.clone(), bytes, _units: units })
     }
 }
 
-impl OvercommitPermit {
+impl OversizePermit {
     /// Returns the size of the response that it allows.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
@@ -96,18 +96,19 @@ impl OvercommitPermit {
 
     /// Returns whether another response waits for a permit.
     pub(crate) fn blocks_others(&self) -> bool {
-        self.account.0.overcommit.has_waiters() || self.account.0.accounts.overcommit.has_waiters()
+        self.memory_pool.0.oversize.has_waiters()
+            || self.memory_pool.0.memory_pools.oversize.has_waiters()
     }
 }
 
 impl PermitSlot {
     /// Leaves the permit for the response that its handler is about to return.
-    pub(crate) fn put(&self, permit: OvercommitPermit) {
+    pub(crate) fn put(&self, permit: OversizePermit) {
         *self.0.lock() = Some(Box::new(permit));
     }
 
     /// Takes the permit of the response that has just completed, if it has one.
-    pub(crate) fn take(&self) -> Option<OvercommitPermit> {
+    pub(crate) fn take(&self) -> Option<OversizePermit> {
         self.0.lock().take().map(|permit| *permit)
     }
 }

@@ -1,4 +1,4 @@
-//! The warnings that tell an operator which tenant lacks room, and which one holds it.
+//! The warnings that tell an operator which tenant lacks headroom, and which one holds it.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use protocol::extension::Limit;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::Account;
+use super::MemoryPool;
 use crate::scheduling::limit_refusals::Usage;
 use crate::telemetry::Choice;
-use crate::telemetry::choices::Holding;
+use crate::telemetry::choices::MemoryCategory;
 
 /// The minimum time between two warnings of one kind.
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -22,40 +22,40 @@ pub(super) struct Warnings {
     closing: Mutex<Option<Instant>>,
 }
 
-impl Account {
-    /// Warns, now and then, that a connection of this tenant waits for room.
+impl MemoryPool {
+    /// Warns, now and then, that a connection of this tenant waits for headroom.
     pub(crate) fn report_pause(&self, now: Instant) {
-        let accounts = &self.0.accounts;
-        if !is_due(&accounts.warnings.pause, now) {
+        let memory_pools = &self.0.memory_pools;
+        if !is_due(&memory_pools.warnings.pause, now) {
             return;
         }
-        let largest = accounts.list().into_iter().max_by_key(Self::total);
+        let largest = memory_pools.list().into_iter().max_by_key(Self::total);
         let largest = largest.as_ref().unwrap_or(self);
         warn!(
             tenant = ?self.tenant(),
-            holdings = %self.holdings(),
+            memory_usage = %self.memory_usage(),
             largest_tenant = ?largest.tenant(),
-            largest_holdings = %largest.holdings(),
-            budget = accounts.budget(),
+            largest_memory_usage = %largest.memory_usage(),
+            budget = memory_pools.budget(),
             "paused a connection for lack of memory; see `sapwood client list --all -o wide`, or raise client.memory.max.bytes"
         );
     }
 
     /// Warns, now and then, that a connection of this tenant is closed for the memory that it holds.
     pub(crate) fn report_closing(&self, now: Instant) {
-        let accounts = &self.0.accounts;
-        self.record_refusal(Limit::Requests, self.total(), accounts.budget() / 2);
-        if is_due(&accounts.warnings.closing, now) {
+        let memory_pools = &self.0.memory_pools;
+        self.record_refusal(Limit::Requests, self.total(), memory_pools.budget() / 2);
+        if is_due(&memory_pools.warnings.closing, now) {
             warn!(
                 tenant = ?self.tenant(),
-                holdings = %self.holdings(),
-                budget = accounts.budget(),
+                memory_usage = %self.memory_usage(),
+                budget = memory_pools.budget(),
                 "closed a slow connection that held scarce memory; check the client, or raise client.memory.max.bytes"
             );
         }
     }
 
-    /// Records that the tenant has no room for a share session, or for a partition of one.
+    /// Records that the tenant has no headroom for a share session, or for a partition of one.
     pub(crate) fn record_session_refusal(&self) {
         let (kept, free) = self.kept_and_free(0);
         self.record_refusal(Limit::Sessions, kept, (kept + free) / 3);
@@ -63,13 +63,19 @@ impl Account {
 
     /// Records that the tenant was refused, because it needs `used` bytes and may have `max`.
     pub(crate) fn record_refusal(&self, limit: Limit, used: usize, max: usize) {
-        let accounts = &self.0.accounts;
+        let memory_pools = &self.0.memory_pools;
         let tenant = self.tenant().clone();
-        accounts.refusals.record(Usage { limit, tenant, used, max, setting: accounts.budget() });
+        memory_pools.refusals.record(Usage {
+            limit,
+            tenant,
+            used,
+            max,
+            setting: memory_pools.budget(),
+        });
     }
 
-    fn holdings(&self) -> String {
-        let held = Holding::ALL.iter().filter(|it| self.held(**it) > 0);
+    fn memory_usage(&self) -> String {
+        let held = MemoryCategory::ALL.iter().filter(|it| self.held(**it) > 0);
         let held: Vec<_> = held.map(|it| format!("{}={}", it.text(), self.held(*it))).collect();
         if held.is_empty() { "none".to_owned() } else { held.join(",") }
     }

@@ -1,13 +1,13 @@
-//! Tests of the rule for room, and of the queue.
+//! Tests of the rule for headroom, and of the queue.
 
 use std::task::Wake;
 
 use super::*;
 
-fn accounts() -> (Arc<Accounts>, [Account; 2]) {
-    let accounts = Accounts::new(1200, Arc::default());
-    let users = ["ada", "bob"].map(|name| accounts.of(&Tenant::Principal(name.into())));
-    (accounts, users)
+fn memory_pools() -> (Arc<MemoryPools>, [MemoryPool; 2]) {
+    let memory_pools = MemoryPools::new(1200, Arc::default());
+    let users = ["ada", "bob"].map(|name| memory_pools.of(&Tenant::Principal(name.into())));
+    (memory_pools, users)
 }
 
 #[derive(Default)]
@@ -19,12 +19,12 @@ impl Wake for Flag {
     }
 }
 
-/// A charge, and the task that polls it.
-struct Task(Charge, Arc<Flag>);
+/// A reservation, and the task that polls it.
+struct Task(Reservation, Arc<Flag>);
 
 impl Task {
-    fn of(account: &Account) -> Self {
-        Self(account.charge(Holding::Requests, 0), Arc::default())
+    fn of(memory_pool: &MemoryPool) -> Self {
+        Self(memory_pool.reserve(MemoryCategory::Requests, 0), Arc::default())
     }
 
     fn grows_to(&mut self, bytes: usize) -> bool {
@@ -39,68 +39,69 @@ impl Task {
 
 #[test]
 fn the_excess_of_one_tenant_takes_no_room_from_another() {
-    let (_, [ada, bob]) = accounts();
-    assert!(ada.has_room(600) && !ada.has_room(601));
-    let _excess = ada.charge(Holding::Responses, 5000);
-    assert!(!ada.has_room(0) && bob.has_room(300) && !bob.has_room(301));
-    let _kept = ada.charge(Holding::Sessions, 5000);
+    let (_, [ada, bob]) = memory_pools();
+    assert!(ada.has_headroom(600) && !ada.has_headroom(601));
+    let _excess = ada.reserve(MemoryCategory::Responses, 5000);
+    assert!(!ada.has_headroom(0) && bob.has_headroom(300) && !bob.has_headroom(301));
+    let _kept = ada.reserve(MemoryCategory::Sessions, 5000);
     assert!(bob.can_keep(200) && !bob.can_keep(201));
 }
 
 #[test]
 fn unsent_responses_that_fill_the_budget_cost_nobody_a_session() {
-    let (accounts, users) = accounts();
-    let _unsent = users.map(|user| user.charge(Holding::Responses, 600));
-    assert_eq!(accounts.free(), 0);
-    assert!(accounts.of(&Tenant::Principal("cy".into())).can_keep(400));
+    let (memory_pools, users) = memory_pools();
+    let _unsent = users.map(|user| user.reserve(MemoryCategory::Responses, 600));
+    assert_eq!(memory_pools.free(), 0);
+    assert!(memory_pools.of(&Tenant::Principal("cy".into())).can_keep(400));
 }
 
 #[test]
 fn unsent_records_leave_room_for_requests() {
-    let (_, [ada, _]) = accounts();
-    let _unsent = [(); 10].map(|()| ada.charge(Holding::Responses, ada.room_for_records()));
-    assert_eq!(ada.held(Holding::Responses), 480);
-    assert!(ada.has_room(120));
+    let (_, [ada, _]) = memory_pools();
+    let _unsent =
+        [(); 10].map(|()| ada.reserve(MemoryCategory::Responses, ada.headroom_for_records()));
+    assert_eq!(ada.held(MemoryCategory::Responses), 480);
+    assert!(ada.has_headroom(120));
 }
 
 #[test]
 fn windows_leave_room_for_the_sessions_of_their_tenant() {
-    let (_, [ada, _]) = accounts();
-    let _windows = Vec::from_iter(std::iter::from_fn(|| ada.try_keep(Holding::Windows, 10)));
-    assert_eq!(ada.held(Holding::Windows), 320);
-    assert!(ada.can_spare(Holding::Sessions, 80));
+    let (_, [ada, _]) = memory_pools();
+    let _windows = Vec::from_iter(std::iter::from_fn(|| ada.try_keep(MemoryCategory::Windows, 10)));
+    assert_eq!(ada.held(MemoryCategory::Windows), 320);
+    assert!(ada.can_spare(MemoryCategory::Sessions, 80));
 }
 
 #[test]
 fn stored_state_takes_no_room_from_requests_or_sessions() {
-    let (_, [ada, _]) = accounts();
-    let _groups = ada.charge(Holding::Coordinators, 900);
-    assert!(ada.has_room(600) && ada.can_keep(400));
+    let (_, [ada, _]) = memory_pools();
+    let _groups = ada.reserve(MemoryCategory::Coordinators, 900);
+    assert!(ada.has_headroom(600) && ada.can_keep(400));
 }
 
 #[test]
 fn a_new_budget_applies_at_once_and_leaves_no_remainder() {
-    let (accounts, [ada, _]) = accounts();
-    let excess = ada.charge(Holding::Responses, 1000);
-    accounts.set_budget(4000);
-    assert!(ada.has_room(1000));
+    let (memory_pools, [ada, _]) = memory_pools();
+    let excess = ada.reserve(MemoryCategory::Responses, 1000);
+    memory_pools.set_budget(4000);
+    assert!(ada.has_headroom(1000));
     drop(excess);
-    assert_eq!(accounts.free(), 4000);
+    assert_eq!(memory_pools.free(), 4000);
 }
 
 #[test]
 fn an_account_is_closed_with_its_last_charge() {
-    let (accounts, [ada, bob]) = accounts();
-    let bytes = ada.charge(Holding::Responses, 100).attach(Bytes::from_static(b"x"));
+    let (memory_pools, [ada, bob]) = memory_pools();
+    let bytes = ada.reserve(MemoryCategory::Responses, 100).attach(Bytes::from_static(b"x"));
     drop((ada, bob));
-    assert_eq!((accounts.list().len(), accounts.free()), (1, 1100));
+    assert_eq!((memory_pools.list().len(), memory_pools.free()), (1, 1100));
     drop(bytes);
-    assert_eq!((accounts.list().len(), accounts.free()), (0, 1200));
+    assert_eq!((memory_pools.list().len(), memory_pools.free()), (0, 1200));
 }
 
 #[test]
 fn one_charge_overdraws_until_it_has_repaid_everything() {
-    let (_, [ada, _]) = accounts();
+    let (_, [ada, _]) = memory_pools();
     let [mut first, mut second] = [&ada, &ada].map(Task::of);
     assert!(first.grows_to(2000) && first.grows_to(3000));
     assert!(!second.grows_to(2000));
@@ -115,12 +116,12 @@ fn one_charge_overdraws_until_it_has_repaid_everything() {
 #[tokio::test(start_paused = true)]
 async fn slow_work_loses_its_overdraft_only_if_another_tenant_waits() {
     for (waiting, is_finished) in [(0, true), (1, false)] {
-        let (_, users) = accounts();
+        let (_, users) = memory_pools();
         let [mut slow, mut waiter] = [&users[0], &users[waiting]].map(Task::of);
         assert!(slow.grows_to(2000) && !waiter.grows_to(2000));
-        let limit = OverdraftLimit::of(&slow.0);
+        let limit = OvercommitLimit::of(&slow.0);
         let work = async move {
-            tokio::time::sleep(2 * OVERDRAFT_TURN).await;
+            tokio::time::sleep(2 * OVERCOMMIT_TIME_SLICE).await;
             drop(slow);
         };
         assert_eq!(limit.run(work).await.is_some(), is_finished);
@@ -130,8 +131,8 @@ async fn slow_work_loses_its_overdraft_only_if_another_tenant_waits() {
 
 #[test]
 fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
-    let (_, [ada, bob]) = accounts();
-    let _held = ada.charge(Holding::Responses, 100);
+    let (_, [ada, bob]) = memory_pools();
+    let _held = ada.reserve(MemoryCategory::Responses, 100);
     let [mut first, mut large, mut small] = [&ada, &ada, &bob].map(Task::of);
     assert!(first.grows_to(2000) && !large.grows_to(2000) && !small.grows_to(2000));
     drop(first);
@@ -142,9 +143,9 @@ fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
 
 #[test]
 fn two_tenants_cannot_keep_the_overdraft_from_a_larger_holder() {
-    let (accounts, [eve, mallory]) = accounts();
-    let ada = accounts.of(&Tenant::Principal("cy".into()));
-    let _held = ada.charge(Holding::Responses, 100);
+    let (memory_pools, [eve, mallory]) = memory_pools();
+    let ada = memory_pools.of(&Tenant::Principal("cy".into()));
+    let _held = ada.reserve(MemoryCategory::Responses, 100);
     let mut tasks = [&eve, &mallory, &eve, &mallory, &ada].map(Task::of);
     assert_eq!(
         tasks.each_mut().map(|task| task.grows_to(2000)),
@@ -160,39 +161,39 @@ fn two_tenants_cannot_keep_the_overdraft_from_a_larger_holder() {
 
 #[test]
 fn a_waiter_continues_when_its_tenant_has_room_again() {
-    let (_, [ada, bob]) = accounts();
-    let [mut overdrawn, mut waiter] = [&ada, &bob].map(Task::of);
-    let held = bob.charge(Holding::Responses, 300);
-    assert!(overdrawn.grows_to(2000) && !waiter.grows_to(200));
+    let (_, [ada, bob]) = memory_pools();
+    let [mut overcommitted, mut waiter] = [&ada, &bob].map(Task::of);
+    let held = bob.reserve(MemoryCategory::Responses, 300);
+    assert!(overcommitted.grows_to(2000) && !waiter.grows_to(200));
     drop(held);
-    assert!(waiter.is_woken() && waiter.grows_to(200) && !waiter.0.is_overdrawn());
+    assert!(waiter.is_woken() && waiter.grows_to(200) && !waiter.0.is_overcommitted());
 }
 
 #[test]
 fn an_overdraft_ends_when_its_tenant_has_room_again() {
-    let (_, [ada, _]) = accounts();
+    let (_, [ada, _]) = memory_pools();
     let mut task = Task::of(&ada);
-    let burst = ada.charge(Holding::Responses, 600);
-    assert!(task.grows_to(100) && task.0.is_overdrawn());
+    let burst = ada.reserve(MemoryCategory::Responses, 600);
+    assert!(task.grows_to(100) && task.0.is_overcommitted());
     drop(burst);
     task.0.resize(100);
-    assert!(!task.0.is_overdrawn());
+    assert!(!task.0.is_overcommitted());
 }
 
 #[test]
 fn a_release_wakes_only_as_many_waiters_as_fit() {
-    let (_, [ada, bob]) = accounts();
-    let mut overdrawn = Task::of(&ada);
-    let held = bob.charge(Holding::Responses, 300);
+    let (_, [ada, bob]) = memory_pools();
+    let mut overcommitted = Task::of(&ada);
+    let held = bob.reserve(MemoryCategory::Responses, 300);
     let mut waiters = [&bob; 5].map(Task::of);
-    assert!(overdrawn.grows_to(2000) && !waiters.iter_mut().any(|task| task.grows_to(200)));
+    assert!(overcommitted.grows_to(2000) && !waiters.iter_mut().any(|task| task.grows_to(200)));
     drop(held);
     assert_eq!(waiters.each_ref().map(Task::is_woken), [true, false, false, false, false]);
 }
 
 #[test]
 fn a_much_smaller_waiter_overdraws_before_an_older_one() {
-    let (_, [ada, bob]) = accounts();
+    let (_, [ada, bob]) = memory_pools();
     let [mut first, mut huge, mut small] = [&ada, &bob, &bob].map(Task::of);
     assert!(first.grows_to(2000) && !huge.grows_to(100 << 20) && !small.grows_to(2000));
     drop(first);

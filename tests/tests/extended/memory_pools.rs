@@ -99,8 +99,8 @@ fn large_metadata() -> MetadataRequest {
         .with_allow_auto_topic_creation(false)
 }
 
-/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the overdraft.
-fn overdraw(stream: &mut TcpStream) {
+/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the overcommit.
+fn overcommit(stream: &mut TcpStream) {
     let size = i32::try_from(2 * BUDGET).expect("a small budget");
     stream.write_all(&size.to_be_bytes()).expect("the length is sent");
     // A slow machine may stall the connection earlier.
@@ -131,7 +131,7 @@ async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
     let it = Fixture::start(1, &[]).await;
     let mut stream = it.blocked_connection(1);
     stream.write_all(&frame(11, &fetch(0)).repeat(255)).expect("the requests are sent");
-    let held = || it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    let held = || it.metric("sapwood_memory_pool_bytes{category=\"responses\"}");
     wait::until("queued responses", LIMIT, || (held() > 1e6).then_some(())).expect("a charge");
     assert!(held() < BUDGET as f64, "the responses hold {} bytes", held());
 
@@ -161,7 +161,7 @@ async fn small_waiting_fetches_of_many_connections_stop_at_the_room_of_their_ten
     });
     let are_paused = || it.metric("sapwood_network_reads_paused_total") >= 100.0;
     wait::until("the pauses", LIMIT, || are_paused().then_some(())).expect("the room runs out");
-    let held = it.metric("sapwood_account_bytes{holding=\"requests\"}");
+    let held = it.metric("sapwood_memory_pool_bytes{category=\"requests\"}");
     assert!(held < 0.6 * BUDGET as f64, "the requests hold {held} bytes");
 }
 
@@ -176,7 +176,7 @@ async fn tiny_pipelined_fetches_are_charged_what_they_take() {
         stream.write_all(&request.repeat(250)).expect("the requests are sent");
         stream
     });
-    let held = || it.metric("sapwood_account_bytes{holding=\"requests\"}");
+    let held = || it.metric("sapwood_memory_pool_bytes{category=\"requests\"}");
     let is_charged = || (held() > 200.0 * 250.0 * 3_000.0).then_some(());
     wait::until("the charges", LIMIT, is_charged).expect("each fetch has its overhead");
     let taken = resident_bytes(it.broker.pid()) - before;
@@ -188,7 +188,7 @@ async fn stalled_connections_of_a_tenant_without_room_are_closed() {
     let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;
     // Ada does not use the brokers' listener, so her claim gets her no room in their reserve.
     let mut stream = as_follower(it.ada()).into_stream();
-    overdraw(&mut stream);
+    overcommit(&mut stream);
     stream.set_read_timeout(Some(LIMIT)).expect("a read timeout");
     let ended = stream.peek(&mut [0]).map_err(|error| error.kind());
     assert!(matches!(ended, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{ended:?}");
@@ -198,7 +198,7 @@ async fn stalled_connections_of_a_tenant_without_room_are_closed() {
 async fn a_tenant_is_listed_with_its_holdings_before_its_first_request_has_arrived() {
     let it = Fixture::start(0, &[]).await;
     let mut stream = it.ada().into_stream();
-    overdraw(&mut stream);
+    overcommit(&mut stream);
     let mut operator = RawClient::connect(it.broker.address());
     let listed = wait::until("the holder", LIMIT, || {
         let clients = operator.call(0, &ListClients {}).content?;
@@ -226,7 +226,7 @@ async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {
     });
     let are_handled = || it.metric("sapwood_requests_total{api=\"DescribeConfigs\"}") >= 100.0;
     wait::until("the queries", 2 * LIMIT, || are_handled().then_some(())).expect("they start");
-    let held = it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    let held = it.metric("sapwood_memory_pool_bytes{category=\"responses\"}");
     assert!(held < BUDGET as f64, "the responses hold {held} bytes");
 
     let mut neighbour = RawClient::connect(it.broker.address());
@@ -252,7 +252,7 @@ async fn unread_copies_of_a_huge_batch_stop_at_the_room_of_their_tenant() {
     let are_handled = || it.metric("sapwood_requests_total{api=\"Fetch\"}") >= 25.0;
     wait::until("the fetches", LIMIT, || are_handled().then_some(())).expect("they are answered");
     // All but one have waited for a permit in vain, and have no records.
-    let held = it.metric("sapwood_account_bytes{holding=\"responses\"}");
+    let held = it.metric("sapwood_memory_pool_bytes{category=\"responses\"}");
     assert!(held < BUDGET as f64, "the responses hold {held} bytes");
     let read = it.metric("sapwood_topic_bytes_out_total{topic=\"logs\"}");
     assert!((8e6..2e7).contains(&read), "the broker has read {read} bytes");
@@ -303,7 +303,7 @@ fn replication_goes_on_while_clients_at_the_same_address_have_no_room() {
     run_sapwood(&leader.to_string(), "topic create logs --replica-assignment 1:2:3")
         .expect("a topic");
     let mut hostile = TcpStream::connect(leader).expect("a connection");
-    overdraw(&mut hostile);
+    overcommit(&mut hostile);
 
     let mut producer = RawClient::connect(leader);
     let replicated = wait::until("a replicated record", LIMIT, || {
@@ -373,7 +373,7 @@ async fn an_extension_with_huge_lists_is_not_decoded() {
     assert_eq!(it.ada().try_send(&request(2_000_000)), None);
 }
 
-/// The overdraft let any request run, and 104 MB of names took 440 MB.
+/// The overcommit let any request run, and 104 MB of names took 440 MB.
 #[tokio::test]
 async fn a_request_whose_names_cost_more_than_the_budget_gets_one_error() {
     let it = Fixture::start(0, &GUARDED).await;

@@ -1,4 +1,4 @@
-//! The charges for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires
+//! The reservations for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires
 //! or is [evicted](super::producer_eviction).
 //! The others, which were copied from a leader or loaded from the disk, are inherited.
 //!
@@ -13,10 +13,10 @@ use engine::machine::Instant;
 use protocol::ids::{ProducerId, Sequence};
 use storage::producer::Producers;
 
-use crate::scheduling::{Account, StoredCharge, StoredState, Tenant};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{MemoryPool, StoredReservation, StoredState, Tenant};
+use crate::telemetry::choices::MemoryCategory;
 
-const HOLDING: Holding = Holding::Producers;
+const CATEGORY: MemoryCategory = MemoryCategory::Producers;
 /// The memory of a producer's state, with its entries here and in the log.
 pub(super) const PRODUCER_BYTES: usize = 256;
 /// The time after a lack of room in which batches may still be in flight behind a refused one.
@@ -24,19 +24,19 @@ const IN_FLIGHT_MAX: Duration = Duration::from_secs(30);
 /// The time after which a client has retried a refused batch, or given up.
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
-/// The charges for the producers of one partition. The caller holds the partition's lock.
+/// The reservations for the producers of one partition. The caller holds the partition's lock.
 #[derive(Debug, Default)]
-pub(crate) struct ProducerCharges {
+pub(crate) struct ProducerReservations {
     /// Sorted by tenant.
     owners: Vec<Owner>,
-    inherited: Option<StoredCharge>,
+    inherited: Option<StoredReservation>,
 }
 
 /// The producers of one tenant.
 #[derive(Debug)]
 struct Owner {
     ids: Vec<ProducerId>,
-    charge: StoredCharge,
+    reservation: StoredReservation,
     refusal: Option<Refusal>,
 }
 
@@ -49,7 +49,7 @@ struct Refusal {
     sequence: Sequence,
 }
 
-impl ProducerCharges {
+impl ProducerReservations {
     /// Returns whether a tenant may append a batch of a producer that the partition does not know.
     pub(crate) fn admit(
         &mut self,
@@ -59,13 +59,13 @@ impl ProducerCharges {
         now: Instant,
     ) -> bool {
         let owner = self.owner(stored, tenant);
-        let has_room = stored.admits_new(owner.charge.account(), PRODUCER_BYTES);
+        let has_headroom = stored.admits_new(owner.reservation.memory_pool(), PRODUCER_BYTES);
         let earlier = owner.refusal.filter(|it| it.producer == producer && it.sequence < sequence);
         let may_overtake = |refusal: &Refusal| {
             earlier.is_some() || (sequence.get() > 0 && now.since(refusal.at) < IN_FLIGHT_MAX)
         };
         let at = match owner.refusal.filter(may_overtake) {
-            _ if !has_room => now,
+            _ if !has_headroom => now,
             Some(refusal) => refusal.at,
             None => return true,
         };
@@ -107,27 +107,36 @@ impl ProducerCharges {
     /// Charges the producers without a tenant, such as those that a follower has just copied.
     pub(crate) fn inherit(&mut self, stored: &StoredState, producers: &Producers) {
         let bytes = producers.len().saturating_sub(self.owned()) * PRODUCER_BYTES;
-        let charge = self.inherited.get_or_insert_with(|| stored.inherit(HOLDING, 0));
-        let has_grown = bytes > charge.bytes();
-        charge.resize(bytes);
+        let reservation = self.inherited.get_or_insert_with(|| stored.inherit(CATEGORY, 0));
+        let has_grown = bytes > reservation.bytes();
+        reservation.resize(bytes);
         if has_grown {
-            stored.check_pressure(charge.account());
+            stored.check_pressure(reservation.memory_pool());
         }
     }
 
-    /// Returns the accounts that pay for producers here.
-    pub(super) fn payers(&self) -> impl Iterator<Item = &Account> {
-        let inherited = self.inherited.iter().filter(|charge| charge.bytes() > 0);
-        self.owners.iter().map(|owner| &owner.charge).chain(inherited).map(StoredCharge::account)
+    /// Returns the memory pools that pay for producers here.
+    pub(super) fn payers(&self) -> impl Iterator<Item = &MemoryPool> {
+        let inherited = self.inherited.iter().filter(|reservation| reservation.bytes() > 0);
+        self.owners
+            .iter()
+            .map(|owner| &owner.reservation)
+            .chain(inherited)
+            .map(StoredReservation::memory_pool)
     }
 
     /// Returns the producers for which a tenant pays.
     pub(super) fn paid_by(&self, tenant: &Tenant, producers: &Producers) -> Vec<ProducerId> {
-        if self.inherited.as_ref().is_some_and(|charge| charge.account().tenant() == tenant) {
+        if self
+            .inherited
+            .as_ref()
+            .is_some_and(|reservation| reservation.memory_pool().tenant() == tenant)
+        {
             let owned = BTreeSet::from_iter(self.owners.iter().flat_map(|owner| &owner.ids));
             return producers.iter().map(|(id, _)| id).filter(|id| !owned.contains(id)).collect();
         }
-        let owner = self.owners.iter().find(|owner| owner.charge.account().tenant() == tenant);
+        let owner =
+            self.owners.iter().find(|owner| owner.reservation.memory_pool().tenant() == tenant);
         owner.map(|owner| owner.ids.clone()).unwrap_or_default()
     }
 
@@ -141,10 +150,12 @@ impl ProducerCharges {
     }
 
     fn owner(&mut self, stored: &StoredState, tenant: &Tenant) -> &mut Owner {
-        let found = self.owners.binary_search_by(|it| it.charge.account().tenant().cmp(tenant));
+        let found =
+            self.owners.binary_search_by(|it| it.reservation.memory_pool().tenant().cmp(tenant));
         let index = found.unwrap_or_else(|index| {
-            let charge = StoredCharge::new(&stored.account(tenant), HOLDING, size_of::<Owner>());
-            self.owners.insert(index, Owner { ids: Vec::new(), charge, refusal: None });
+            let reservation =
+                StoredReservation::new(&stored.memory_pool(tenant), CATEGORY, size_of::<Owner>());
+            self.owners.insert(index, Owner { ids: Vec::new(), reservation, refusal: None });
             index
         });
         &mut self.owners[index]
@@ -153,6 +164,6 @@ impl ProducerCharges {
 
 impl Owner {
     fn resize(&mut self) {
-        self.charge.resize(size_of::<Self>() + self.ids.len() * PRODUCER_BYTES);
+        self.reservation.resize(size_of::<Self>() + self.ids.len() * PRODUCER_BYTES);
     }
 }

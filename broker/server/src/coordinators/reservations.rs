@@ -1,9 +1,9 @@
-//! The charges for groups and transactional ids. The tenant that has last made one of them grow pays for all of it.
+//! The reservations for groups and transactional ids. The tenant that has last made one of them grow pays for all of it.
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a request that would add to it is
-//! refused. The charges are soft state: after a coordinator has moved, a group is inherited until it grows again.
+//! refused. The reservations are soft state: after a coordinator has moved, a group is inherited until it grows again.
 //!
-//! An id is measured again only after its charge or its state has changed, so abandoned ids cost no time.
+//! An id is measured again only after its reservation or its state has changed, so abandoned ids cost no time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,29 +19,29 @@ use tokio::time::sleep;
 
 use super::coordinator_map::CoordinatorMap;
 use crate::Broker;
-use crate::scheduling::{StoredCharge, StoredState, Tenant};
-use crate::telemetry::choices::Holding;
+use crate::scheduling::{StoredReservation, StoredState, Tenant};
+use crate::telemetry::choices::MemoryCategory;
 
-/// The error for a request that finds no room. All clients retry it, with a backoff.
-pub(super) const NO_ROOM: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
-const HOLDING: Holding = Holding::Coordinators;
-/// The interval at which the charges follow the state that has expired or was deleted.
+/// The error for a request that finds no headroom. All clients retry it, with a backoff.
+pub(super) const NO_HEADROOM: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
+const CATEGORY: MemoryCategory = MemoryCategory::Coordinators;
+/// The interval at which the reservations follow the state that has expired or was deleted.
 const SETTLE_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of ids that are measured before other tasks get a turn.
 const IDS_PER_TURN: usize = 100;
 
-/// The charges for the coordinators of one kind.
+/// The reservations for the coordinators of one kind.
 #[derive(Debug)]
-pub(super) struct Charges {
+pub(super) struct Reservations {
     stored: Arc<StoredState>,
-    by_id: Mutex<BTreeMap<Arc<str>, StoredCharge>>,
-    /// The ids whose charges are estimates.
+    by_id: Mutex<BTreeMap<Arc<str>, StoredReservation>>,
+    /// The ids whose reservations are estimates.
     unsettled: Mutex<BTreeSet<Arc<str>>>,
-    /// True if any charge may be wrong.
+    /// True if any reservation may be wrong.
     is_doubted: AtomicBool,
 }
 
-impl Charges {
+impl Reservations {
     pub(super) fn new(stored: Arc<StoredState>) -> Self {
         Self {
             stored,
@@ -59,7 +59,7 @@ impl Charges {
     /// Charges the ids that a coordinator has loaded, unless a tenant still pays for them.
     pub(super) fn inherit(&self, footprints: Vec<(Arc<str>, usize)>) {
         for (id, bytes) in footprints {
-            self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(HOLDING, bytes));
+            self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(CATEGORY, bytes));
         }
     }
 
@@ -68,20 +68,20 @@ impl Charges {
         if more == 0 {
             return true;
         }
-        let account = self.stored.account(tenant);
+        let memory_pool = self.stored.memory_pool(tenant);
         let mut by_id = self.by_id.lock();
         let known = by_id.get(id);
-        let bytes = known.map_or(0, StoredCharge::bytes) + more;
-        let fits = match known.map(StoredCharge::account) {
-            _ if self.stored.is_heir(&account) => true,
-            // Inherited state has already taken its room from this tenant.
-            Some(payer) if payer.tenant() == tenant || self.stored.is_heir(payer) => {
-                self.stored.admits_growth(&account, more)
+        let bytes = known.map_or(0, StoredReservation::bytes) + more;
+        let fits = match known.map(StoredReservation::memory_pool) {
+            _ if self.stored.is_inherited(&memory_pool) => true,
+            // Inherited state has already taken its headroom from this tenant.
+            Some(payer) if payer.tenant() == tenant || self.stored.is_inherited(payer) => {
+                self.stored.admits_growth(&memory_pool, more)
             }
-            _ => self.stored.admits_new(&account, bytes),
+            _ => self.stored.admits_new(&memory_pool, bytes),
         };
         if fits {
-            by_id.insert(Arc::clone(id), StoredCharge::new(&account, HOLDING, bytes));
+            by_id.insert(Arc::clone(id), StoredReservation::new(&memory_pool, CATEGORY, bytes));
             self.unsettled.lock().insert(Arc::clone(id));
         }
         fits
@@ -89,13 +89,13 @@ impl Charges {
 
     /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a tenant, the last payer pays.
     pub(super) fn grow_to(&self, id: &Arc<str>, bytes: usize, tenant: Option<&Tenant>) -> bool {
-        let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.account().clone()));
+        let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.memory_pool().clone()));
         let more = bytes.saturating_sub(known.as_ref().map_or(0, |(charged, _)| *charged));
-        let payer = tenant.or_else(|| known.as_ref().map(|(_, account)| account.tenant()));
+        let payer = tenant.or_else(|| known.as_ref().map(|(_, memory_pool)| memory_pool.tenant()));
         payer.is_none_or(|payer| self.grow(id, more, payer))
     }
 
-    /// Sets each charge that may be wrong to the footprint of its id, and drops those of ids that are gone from this broker.
+    /// Sets each reservation that may be wrong to the footprint of its id, and drops those of ids that are gone from this broker.
     async fn settle<M: PartitionMachine + 'static>(
         &self,
         coordinators: &CoordinatorMap<M>,
@@ -137,23 +137,23 @@ impl Charges {
         let mut by_id = self.by_id.lock();
         if bytes == 0 {
             by_id.remove(id);
-        } else if let Some(charge) = by_id.get_mut(id) {
-            charge.resize(bytes);
+        } else if let Some(reservation) = by_id.get_mut(id) {
+            reservation.resize(bytes);
         }
     }
 }
 
-/// Keeps the charges true.
+/// Keeps the reservations true.
 pub(super) async fn run(broker: Arc<Broker>) {
     let all = &broker.coordinators;
     // After a panic, the ids that were being measured are forgotten.
-    all.groups.charges.doubt_all();
-    all.transactions.charges.doubt_all();
+    all.groups.reservations.doubt_all();
+    all.transactions.reservations.doubt_all();
     loop {
         sleep(SETTLE_INTERVAL).await;
-        all.groups.charges.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;
+        all.groups.reservations.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;
         all.transactions
-            .charges
+            .reservations
             .settle(&all.transactions, |it, id| it.footprint(&TransactionalId::new(id)))
             .await;
     }

@@ -1,0 +1,229 @@
+//! The memory that one connection holds, and its reservations to the tenant's memory pool (docs/decisions/memory-pools.md).
+//!
+//! A connection with earlier requests in progress grows only while its tenant has headroom, and otherwise waits for these requests. They
+//! never depend on later ones, so pipelining cannot deadlock. Only a connection with nothing in progress queues for headroom, and may overcommit.
+
+use std::task::Context;
+
+use tokio::time::Instant;
+
+use super::requests::RequestHandler;
+use crate::scheduling::{MemoryPool, OVERCOMMIT_TIME_SLICE, Reservation};
+use crate::telemetry::choices::MemoryCategory;
+
+/// The bytes of requests, and of responses, that a connection may hold without a reservation.
+pub(super) const ALLOWANCE: usize = 64 << 10;
+
+/// The allowance of a connection that has found no full one left, and for responses that are still
+/// unsent at a review.
+pub(super) const SMALL_ALLOWANCE: usize = 4 << 10;
+
+/// A fetch for a tenant without headroom stays below this size, unless its first batch is larger.
+const LARGE_RESPONSE: usize = 256 << 10;
+
+/// The reservations of a connection.
+#[derive(Debug)]
+pub(super) struct ConnectionMemory {
+    /// Pays until the client has logged in.
+    logins: MemoryPool,
+    /// The bytes of requests, and of responses, that need no reservation.
+    allowance: usize,
+    requests: Option<Reservation>,
+    responses: Option<Reservation>,
+    /// True while `requests` waits for headroom.
+    is_queued: bool,
+    /// The time at which `requests` has last got the overcommit.
+    overcommitted_at: Option<Instant>,
+    /// True from a review until the responses have been sent.
+    is_lingering: bool,
+    /// True while the unsent responses exceed [`LARGE_RESPONSE`].
+    is_large: bool,
+    /// The time at which they became so large, if the tenant's other responses had all headroom then.
+    surplus_since: Option<Instant>,
+}
+
+impl ConnectionMemory {
+    pub(super) fn new(logins: MemoryPool, allowance: usize) -> Self {
+        Self {
+            logins,
+            allowance,
+            requests: None,
+            responses: None,
+            is_queued: false,
+            overcommitted_at: None,
+            is_lingering: false,
+            is_large: false,
+            surplus_since: None,
+        }
+    }
+
+    /// Returns the bytes of requests, and of responses, that need no reservation.
+    pub(super) fn allowance(&self) -> usize {
+        self.allowance
+    }
+
+    /// Returns the memory pool that pays.
+    pub(super) fn memory_pool(&self, payer: &dyn RequestHandler) -> MemoryPool {
+        payer.memory_pool().unwrap_or_else(|| self.logins.clone())
+    }
+
+    /// Returns whether the connection has the overcommit.
+    pub(super) fn is_overcommitted(&self) -> bool {
+        self.requests.as_ref().is_some_and(Reservation::is_overcommitted)
+    }
+
+    /// Returns whether the connection waits for headroom, with nothing in progress.
+    pub(super) fn is_queued(&self) -> bool {
+        self.is_queued
+    }
+
+    /// Charges this total for requests, if the tenant has headroom for it now.
+    pub(super) fn try_grow(&mut self, bytes: usize, payer: &dyn RequestHandler) -> bool {
+        let bytes = charged(bytes, self.allowance);
+        if bytes == 0 {
+            return true;
+        }
+        let reservation = open(&mut self.requests, MemoryCategory::Requests, payer, &self.logins);
+        let more = bytes.saturating_sub(reservation.bytes());
+        let fits = more == 0 || reservation.memory_pool().has_headroom(more);
+        if fits {
+            reservation.resize(bytes);
+        }
+        fits
+    }
+
+    /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is woken when it may continue.
+    #[inline]
+    pub(super) fn poll_grow(
+        &mut self,
+        bytes: usize,
+        payer: &dyn RequestHandler,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let bytes = charged(bytes, self.allowance);
+        if bytes == 0 && !self.is_queued {
+            return true;
+        }
+        let reservation = open(&mut self.requests, MemoryCategory::Requests, payer, &self.logins);
+        let was_overcommitted = reservation.is_overcommitted();
+        self.is_queued = reservation.poll_resize(bytes, cx).is_pending();
+        if reservation.is_overcommitted() && !was_overcommitted {
+            self.overcommitted_at = Some(Instant::now());
+        }
+        !self.is_queued
+    }
+
+    /// Makes the reservations equal to the memory that exists, even without headroom.
+    #[inline]
+    pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
+        if requests.max(responses) > self.allowance || self.is_held() || self.is_lingering {
+            self.resize(requests, responses, payer);
+        }
+    }
+
+    fn resize(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
+        self.is_lingering &= responses > SMALL_ALLOWANCE;
+        let mut unsent = charged(responses, self.allowance);
+        if self.is_lingering {
+            unsent = unsent.max(responses);
+        }
+        let set = |reservation: &mut Option<Reservation>, category, bytes: usize| match bytes {
+            0 => *reservation = None,
+            bytes => open(reservation, category, payer, &self.logins).resize(bytes),
+        };
+        // An overcommit lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
+        let is_owing = responses > self.allowance && self.is_overcommitted();
+        if !self.is_queued && !is_owing {
+            set(&mut self.requests, MemoryCategory::Requests, charged(requests, self.allowance));
+        }
+        set(&mut self.responses, MemoryCategory::Responses, unsent);
+        // A response that had headroom when it was built keeps it, whatever the others do later.
+        let is_large = responses > LARGE_RESPONSE;
+        if is_large != self.is_large {
+            let is_surplus =
+                is_large && self.responses.as_ref().is_some_and(Reservation::is_surplus);
+            self.surplus_since = is_surplus.then(Instant::now);
+            self.is_large = is_large;
+        }
+    }
+
+    /// Charges the present responses in full from now on. The allowance is only for those that pass within a moment.
+    pub(super) fn end_response_allowance(&mut self) {
+        self.is_lingering = true;
+    }
+
+    /// Starts the turn of an overcommit again, because its request has arrived. Until then, its rate was what counted.
+    pub(super) fn restart_time_slice(&mut self) {
+        if self.is_overcommitted() {
+            self.overcommitted_at = Some(Instant::now());
+        }
+    }
+
+    /// Drops the reservations, so that the next ones go to the memory pool of a client that has just logged in.
+    pub(super) fn change_payer(&mut self) {
+        *self = Self::new(self.logins.clone(), self.allowance);
+    }
+
+    /// Counts a pause for lack of headroom.
+    pub(super) fn note_pause(&self) {
+        self.logins.metrics().totals.reads_paused.increment();
+    }
+
+    /// Returns whether any memory is charged.
+    pub(super) fn is_held(&self) -> bool {
+        self.requests.is_some() || self.responses.is_some()
+    }
+
+    /// Returns whether the connection holds memory beyond its tenant's headroom.
+    pub(super) fn is_contended(&self) -> bool {
+        self.requests.as_ref().is_some_and(is_excessive) || self.has_excess_responses()
+    }
+
+    /// Returns the time since which the connection has the overcommit, if another one waits for that.
+    pub(super) fn blocks_others_since(&self) -> Option<Instant> {
+        self.overcommitted_at
+            .filter(|_| self.requests.as_ref().is_some_and(Reservation::blocks_others))
+    }
+
+    /// Returns whether the connection has had the overcommit for a whole turn, and another tenant waits for it.
+    pub(super) fn has_overstayed(&self, now: Instant) -> bool {
+        self.overcommitted_at.is_some_and(|at| at + OVERCOMMIT_TIME_SLICE <= now)
+            && self.is_overcommitted()
+            && self.keeps_other_tenants_waiting()
+    }
+
+    /// Returns whether the connection is charged for requests while another tenant waits for headroom.
+    pub(super) fn keeps_other_tenants_waiting(&self) -> bool {
+        self.requests.as_ref().is_some_and(Reservation::blocks_other_tenants)
+    }
+
+    /// Returns the time since which the connection holds a large response, if the others of its tenant had used up all headroom before. A
+    /// JoinGroup can cause that.
+    pub(super) fn surplus_response_since(&self) -> Option<Instant> {
+        self.surplus_since.filter(|_| self.responses.as_ref().is_some_and(Reservation::is_surplus))
+    }
+
+    /// Returns whether the connection holds responses beyond its tenant's headroom.
+    pub(super) fn has_excess_responses(&self) -> bool {
+        self.responses.as_ref().is_some_and(is_excessive)
+    }
+}
+
+/// Charges are rounded up, so that small requests rarely change the counters that all connections share.
+fn charged(bytes: usize, allowance: usize) -> usize {
+    if bytes <= allowance { 0 } else { bytes.next_multiple_of(allowance / 2) }
+}
+
+fn is_excessive(reservation: &Reservation) -> bool {
+    reservation.is_overcommitted() || !reservation.memory_pool().has_headroom(0)
+}
+
+fn open<'a>(
+    reservation: &'a mut Option<Reservation>,
+    category: MemoryCategory,
+    payer: &dyn RequestHandler,
+    logins: &MemoryPool,
+) -> &'a mut Reservation {
+    reservation
+        .get_or_insert_with(|| payer.memory_pool().as_ref().unwrap_or(logins).reserve(category, 0))
+}
