@@ -16,7 +16,7 @@ const POLL: Duration = Duration::from_millis(100);
 
 /// The members of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Crew {
+pub(crate) struct Workers {
     pub(crate) topic: TopicName,
     pub(crate) options: ShareOptions,
     pub(crate) members: usize,
@@ -57,17 +57,24 @@ pub(crate) struct Drain {
 }
 
 impl Drain {
-    pub(crate) fn start(cluster: &Cluster, crew: &Crew) -> Self {
+    pub(crate) fn start(cluster: &Cluster, workers_of_queue: &Workers) -> Self {
         let progress = Arc::new(Mutex::new(Progress {
-            by_member: vec![0; crew.members],
+            by_member: vec![0; workers_of_queue.members],
             ..Progress::default()
         }));
         let member = |index| {
-            let consumer =
-                ShareConsumer::new(cluster, crew.options.clone(), vec![crew.topic.clone()]);
-            work(consumer, index, crew.clone(), Arc::clone(&progress))
+            let consumer = ShareConsumer::new(
+                cluster,
+                workers_of_queue.options.clone(),
+                vec![workers_of_queue.topic.clone()],
+            );
+            work(consumer, index, workers_of_queue.clone(), Arc::clone(&progress))
         };
-        Self { began: clock::now(), members: (0..crew.members).map(member).collect(), progress }
+        Self {
+            began: clock::now(),
+            members: (0..workers_of_queue.members).map(member).collect(),
+            progress,
+        }
     }
 
     /// Waits for a moment, and returns the progress. Returns `None` once the members have ended, or have had no records for `idle_timeout`.
@@ -99,7 +106,7 @@ impl Drain {
 async fn work(
     mut consumer: ShareConsumer,
     index: usize,
-    crew: Crew,
+    workers_of_queue: Workers,
     progress: Arc<Mutex<Progress>>,
 ) -> Result<(), Error> {
     let failures = Arc::clone(&progress);
@@ -108,8 +115,9 @@ async fn work(
         failures.lock().total.unconfirmed +=
             failed.map(|(offsets, _)| offsets.end.abs_diff(offsets.start)).sum::<u64>();
     });
-    let goes_on =
-        |progress: &Progress| !progress.is_stopped && progress.total.records < crew.wanted;
+    let goes_on = |progress: &Progress| {
+        !progress.is_stopped && progress.total.records < workers_of_queue.wanted
+    };
     while goes_on(&progress.lock()) {
         let deliveries = consumer.poll(POLL).await?;
         if deliveries.is_empty() {
@@ -117,8 +125,8 @@ async fn work(
         }
         let (arrived, mut new) =
             (clock::now(), Count { records: deliveries.len() as u64, ..Count::default() });
-        if !crew.work.is_zero() {
-            sleep(crew.work * deliveries.len() as u32).await;
+        if !workers_of_queue.work.is_zero() {
+            sleep(workers_of_queue.work * deliveries.len() as u32).await;
         }
         for delivery in &deliveries {
             new.bytes += [&delivery.record.key, &delivery.record.value]

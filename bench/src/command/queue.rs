@@ -14,7 +14,7 @@ use super::args::{ADVANCED, Extent};
 use super::outputs;
 use super::session::{Session, run_id};
 use super::topic::require;
-use crate::queue::{Count, Crew, Drain, Progress};
+use crate::queue::{Count, Drain, Progress, Workers};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -75,7 +75,7 @@ impl Queue {
         let wanted = self.extent.num.map_or(u64::MAX, |count| count.0);
         let mut drain = Drain::start(
             &session.cluster,
-            &Crew { topic, options, members: self.clients.into(), work: self.work.0, wanted },
+            &Workers { topic, options, members: self.clients.into(), work: self.work.0, wanted },
         );
         let mut samples = None;
         tokio::select! {

@@ -4,7 +4,7 @@
 //! it has lost the votes and acknowledgements of its old identity. It replaces the old member in a
 //! single change, which a majority must accept.
 //!
-//! Raft allows one change at a time, so requests take [turns](Turn). A request gives up its turn while its node copies the log.
+//! Raft allows one change at a time, so requests take [turns](MembershipPermit). A request gives up its turn while its node copies the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -52,7 +52,7 @@ pub(crate) struct Members {
     raft: Raft,
     addresses: Addresses,
     clock: Clock,
-    /// Locked for the duration of a [`Turn`].
+    /// Locked for the duration of a [`MembershipPermit`].
     candidates: Mutex<Candidates>,
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct Members {
 type Candidates = BTreeMap<DirectoryId, Instant>;
 
 /// The exclusive right to change the membership.
-struct Turn<'a> {
+struct MembershipPermit<'a> {
     candidates: MutexGuard<'a, Candidates>,
     /// The membership at the start of the turn. It is committed, and has a single set of voters.
     membership: Membership,
@@ -213,7 +213,7 @@ impl Members {
     /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two nodes then have the same id.
     fn replaced_by(
         &self,
-        turn: &Turn<'_>,
+        turn: &MembershipPermit<'_>,
         id: DirectoryId,
         node: NodeId,
     ) -> Result<BTreeSet<DirectoryId>, String> {
@@ -228,7 +228,7 @@ impl Members {
     }
 
     /// Waits for all earlier changes. A change outlives a request that is dropped, so the lock alone is not enough.
-    async fn turn(&self) -> Result<Turn<'_>, String> {
+    async fn turn(&self) -> Result<MembershipPermit<'_>, String> {
         let turn = async {
             let candidates = self.candidates.lock().await;
             loop {
@@ -242,7 +242,7 @@ impl Members {
                     self.change(ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
                     info!("completed an interrupted change of voters");
                 } else {
-                    return Ok::<_, String>(Turn { candidates, membership });
+                    return Ok::<_, String>(MembershipPermit { candidates, membership });
                 }
             }
         };
@@ -265,7 +265,7 @@ impl Members {
     }
 }
 
-impl Turn<'_> {
+impl MembershipPermit<'_> {
     fn voters(&self) -> BTreeSet<DirectoryId> {
         self.membership.voter_ids().collect()
     }

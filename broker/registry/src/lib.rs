@@ -10,14 +10,14 @@
 //! | `api` | the answer to a request, as a pure function of a catalog |
 //! | `replica` | keeps this broker's catalog current |
 //! | `service` | runs a request: pulls, answers, appends, and repeats |
-//! | `rights` | the caller's permissions |
+//! | `caller_permissions` | the caller's permissions |
 
 mod api;
 mod catalog;
 mod part;
+mod permissions;
 mod record;
 mod replica;
-mod rights;
 mod service;
 
 pub use service::install;

@@ -27,13 +27,15 @@ use server::schemas::{Caller, SchemaLogError, SchemaService};
 use server::telemetry::choices::MemoryCategory;
 use tokio::time::{Instant, sleep};
 
-use crate::api::{Answer, Checks, Context, Cost, Request, Rights, Unchecked, error_reply};
+use crate::api::{
+    Answer, CallerPermissions, Checks, Context, Cost, Request, Unchecked, error_reply,
+};
 use crate::part::batch_of;
+use crate::permissions::AuditedPermissions;
 use crate::replica::{Replica, Snapshot};
-use crate::rights::AuditedRights;
 
 /// The time for which a request waits for a leader, or competes with other changes.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// The time after which a read gives up on a new leader, and uses the old copy.
 const FAILOVER: Duration = Duration::from_secs(5);
 /// The pause before the leader is asked again.
@@ -80,14 +82,14 @@ struct Job {
     broker: Arc<Broker>,
     tenant: Tenant,
     request: Request,
-    rights: AuditedRights,
+    caller_permissions: AuditedPermissions,
     /// The principal that pays for new records. An administrator of the cluster has no limit of its own.
     owner: Option<Arc<str>>,
     checks: Mutex<Checks>,
 }
 
 /// The reason why an attempt has no reply.
-enum Setback {
+enum RetryReason {
     /// The catalog has changed, so that the remembered checks are not enough.
     Outdated,
     Log(SchemaLogError),
@@ -127,7 +129,7 @@ impl Service {
             Some(reply) => reply,
             None => self.persist(job).await,
         };
-        job.rights.audit();
+        job.caller_permissions.audit();
         reply
     }
 
@@ -144,20 +146,22 @@ impl Service {
     async fn persist(&self, job: &Arc<Job>) -> RegistryReply {
         let began = Instant::now();
         loop {
-            match self.attempt(job, began + PATIENCE).await {
+            match self.attempt(job, began + TIMEOUT).await {
                 Ok(reply) => return reply,
-                Err(Setback::Log(SchemaLogError::ReadOnly(why))) => return error_reply(42205, why),
-                Err(Setback::Log(SchemaLogError::Unavailable(why))) => {
+                Err(RetryReason::Log(SchemaLogError::ReadOnly(why))) => {
+                    return error_reply(42205, why);
+                }
+                Err(RetryReason::Log(SchemaLogError::Unavailable(why))) => {
                     if let Some(reply) = self.fall_back(job, began.elapsed()).await {
                         return reply;
                     }
-                    if began.elapsed() >= PATIENCE {
+                    if began.elapsed() >= TIMEOUT {
                         return error_reply(50004, why);
                     }
                     sleep(BACKOFF).await;
                 }
-                Err(Setback::Outdated) if began.elapsed() < PATIENCE => {}
-                Err(Setback::Outdated) => {
+                Err(RetryReason::Outdated) if began.elapsed() < TIMEOUT => {}
+                Err(RetryReason::Outdated) => {
                     return error_reply(50002, "Too many other changes came first; try again");
                 }
             }
@@ -176,7 +180,11 @@ impl Service {
         (reply.status == 200 && entries.is_empty()).then_some(reply)
     }
 
-    async fn attempt(&self, job: &Arc<Job>, deadline: Instant) -> Result<RegistryReply, Setback> {
+    async fn attempt(
+        &self,
+        job: &Arc<Job>,
+        deadline: Instant,
+    ) -> Result<RegistryReply, RetryReason> {
         let snapshot = self.replica.pull(&job.broker).await?;
         let bytes = match self.answer(job, snapshot).await? {
             Answer { reply, entries } if entries.is_empty() => return Ok(reply),
@@ -204,7 +212,11 @@ impl Service {
     }
 
     /// Decides a change on the newest copy, and appends it.
-    async fn change(&self, job: &Arc<Job>, deadline: Instant) -> Result<RegistryReply, Setback> {
+    async fn change(
+        &self,
+        job: &Arc<Job>,
+        deadline: Instant,
+    ) -> Result<RegistryReply, RetryReason> {
         let broker = &job.broker;
         while Instant::now() < deadline {
             let (own, snapshot) = (Arc::clone(job), self.replica.pull(broker).await?);
@@ -214,7 +226,7 @@ impl Service {
             if entries.is_empty() {
                 return Ok(reply);
             }
-            job.rights.audit();
+            job.caller_permissions.audit();
             match broker.append_schema_log(cursor, batch_of(&entries, broker.date())).await {
                 Ok(true) => {
                     if job.request.is_deletion() {
@@ -233,7 +245,7 @@ impl Service {
             }
             sleep(Duration::from_micros(broker.platform().random.seed() % YIELD_MICROS_MAX)).await;
         }
-        Err(Setback::Outdated)
+        Err(RetryReason::Outdated)
     }
 }
 
@@ -246,16 +258,23 @@ impl Job {
     fn new(broker: Arc<Broker>, caller: Caller, request: Request) -> Arc<Self> {
         let Caller { tenant, permissions } = caller;
         let principal = permissions.principal().map(Arc::from);
-        let rights = AuditedRights::new(permissions);
-        let owner = principal.filter(|_| !rights.may(Operation::Alter, None));
-        Arc::new(Self { broker, tenant, request, rights, owner, checks: Mutex::default() })
+        let caller_permissions = AuditedPermissions::new(permissions);
+        let owner = principal.filter(|_| !caller_permissions.may(Operation::Alter, None));
+        Arc::new(Self {
+            broker,
+            tenant,
+            request,
+            caller_permissions,
+            owner,
+            checks: Mutex::default(),
+        })
     }
 
     fn answer(&self, snapshot: &Snapshot, is_frozen: bool) -> Result<Answer, Unchecked> {
         let config = self.broker.config();
         let context = Context {
             catalog: &snapshot.catalog,
-            rights: &self.rights,
+            caller_permissions: &self.caller_permissions,
             owner: self.owner.as_ref(),
             losses: snapshot.losses,
             bytes_max: config.schemas.max_bytes,
@@ -264,7 +283,7 @@ impl Job {
         };
         let mut checks = self.checks.lock();
         checks.set_frozen(is_frozen);
-        self.rights.discard();
+        self.caller_permissions.discard();
         // The libraries were not written for hostile schemas.
         let answer = catch_unwind(AssertUnwindSafe(|| self.request.answer(&context, &mut checks)));
         checks.release();
@@ -276,13 +295,13 @@ impl Job {
     }
 }
 
-impl From<SchemaLogError> for Setback {
+impl From<SchemaLogError> for RetryReason {
     fn from(error: SchemaLogError) -> Self {
         Self::Log(error)
     }
 }
 
-impl From<Unchecked> for Setback {
+impl From<Unchecked> for RetryReason {
     fn from(_: Unchecked) -> Self {
         Self::Outdated
     }

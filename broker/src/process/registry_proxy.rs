@@ -25,12 +25,12 @@ const START_MAX: Duration = Duration::from_secs(600);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The reason why the registry is not ready.
-enum Obstacle {
+enum NotReady {
     Temporary(String),
     Permanent(String),
 }
 
-impl From<Error> for Obstacle {
+impl From<Error> for NotReady {
     fn from(error: Error) -> Self {
         match error.code() == Some(ErrorCode::UnsupportedVersion) || error.kind() == Kind::Denied {
             true => Self::Permanent(error.to_string()),
@@ -70,19 +70,19 @@ async fn await_registry(container: &RegistryContainer) -> Result<(), String> {
     loop {
         match prepare(&admin, container.compatibility.as_deref()).await {
             Ok(()) => return Ok(()),
-            Err(Obstacle::Temporary(why)) if Instant::now() < until => {
+            Err(NotReady::Temporary(why)) if Instant::now() < until => {
                 if why != reported {
                     warn!(%why, "waiting for the cluster");
                     reported = why;
                 }
             }
-            Err(Obstacle::Temporary(why) | Obstacle::Permanent(why)) => return Err(why),
+            Err(NotReady::Temporary(why) | NotReady::Permanent(why)) => return Err(why),
         }
         sleep(RETRY_PAUSE).await;
     }
 }
 
-async fn prepare(admin: &Admin, level: Option<&str>) -> Result<(), Obstacle> {
+async fn prepare(admin: &Admin, level: Option<&str>) -> Result<(), NotReady> {
     // Apache Kafka would store the setting too, so this first proves that the brokers have a registry.
     admin.ask_any(&request("GET", "/", None), "reach the schema registry").await?;
     enable(admin).await?;
@@ -111,13 +111,13 @@ fn request(method: &str, target: &str, body: Option<Value>) -> CallRegistry {
 }
 
 /// Returns the body of a successful reply. A broker refuses requests until it has learned that the registry is enabled.
-async fn call(admin: &Admin, request: CallRegistry) -> Result<Value, Obstacle> {
+async fn call(admin: &Admin, request: CallRegistry) -> Result<Value, NotReady> {
     let reply = admin.ask_any(&request, "reach the schema registry").await?;
     let body: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
     let why = format!("{} {} has failed: {}", request.method, request.target, body["message"]);
     match reply.status {
         200 => Ok(body),
-        403 => Err(Obstacle::Permanent(why)),
-        _ => Err(Obstacle::Temporary(why)),
+        403 => Err(NotReady::Permanent(why)),
+        _ => Err(NotReady::Temporary(why)),
     }
 }

@@ -167,11 +167,11 @@ async fn a_request_that_times_out_fails_those_behind_it() {
 #[tokio::test(start_paused = true)]
 async fn a_request_may_ask_the_broker_to_wait_longer_than_the_timeout() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let patience = Duration::from_secs(300);
-    let sent = connection.send(&HeartbeatRequest::default(), 4, patience).await;
+    let max_wait = Duration::from_secs(300);
+    let sent = connection.send(&HeartbeatRequest::default(), 4, max_wait).await;
     let answer = tokio::spawn(sent.expect("the connection is open"));
     let (head, _) = script.request().await.expect("it was sent");
-    tokio::time::advance(patience).await;
+    tokio::time::advance(max_wait).await;
     script.beat(&head, 1).await;
     assert!(answer.await.expect("no panic").is_ok());
 }

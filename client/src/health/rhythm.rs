@@ -3,7 +3,7 @@
 use protocol::extension::Rhythm;
 
 /// The shortest silence that ends a series.
-const PATIENCE_MIN_MS: i64 = 60_000;
+const TIMEOUT_MIN_MS: i64 = 60_000;
 /// A silence ends a series if it is this many times as long as its longest pause.
 const PAUSES_MAX: i64 = 3;
 
@@ -25,10 +25,10 @@ pub fn is_steady(writes: &Rhythm) -> bool {
 
 /// Returns whether the next event is overdue.
 pub(super) fn has_ended(series: &Rhythm) -> bool {
-    series.idle_ms > patience_ms(series)
+    series.idle_ms > max_wait_ms(series)
 }
 
 /// Returns the longest silence that is only a pause.
-pub(super) fn patience_ms(series: &Rhythm) -> i64 {
-    series.pause_ms.saturating_mul(PAUSES_MAX).max(PATIENCE_MIN_MS)
+pub(super) fn max_wait_ms(series: &Rhythm) -> i64 {
+    series.pause_ms.saturating_mul(PAUSES_MAX).max(TIMEOUT_MIN_MS)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use protocol::extension::{ClientName, Pipelines, Refusal, Rhythm, TopicWrites};
 
 use super::problem::{Problem, ProblemKind};
-use super::rhythm::{has_ended, is_steady, patience_ms};
+use super::rhythm::{has_ended, is_steady, max_wait_ms};
 use super::verdict::{Finding, Severity};
 use super::words;
 
@@ -68,7 +68,7 @@ impl<'a> Topic<'a> {
     fn is_silent(&self, writes: &Rhythm) -> bool {
         let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
         is_steady(writes)
-            && writes.idle_ms.min(self.settled_ms) > patience_ms(writes)
+            && writes.idle_ms.min(self.settled_ms) > max_wait_ms(writes)
             && writes.idle_ms < reported_ms.min(SILENCE_REPORTED_MS_MAX)
     }
 

@@ -15,7 +15,7 @@ const SKEW_MS: i64 = 60_000;
 
 /// A dead letter.
 #[derive(Debug)]
-pub(super) struct Letter {
+pub(super) struct DeadLetterRecord {
     pub(super) group: String,
     /// The partition of the original record.
     pub(super) origin: TopicPartition,
@@ -41,7 +41,7 @@ pub enum Partitioning {
     Crc32,
 }
 
-impl Letter {
+impl DeadLetterRecord {
     /// Returns `None` for any other record. The broker's headers follow those of the job, so only the last one of each name counts.
     pub(super) fn parse(mut record: consumer::Record) -> Option<Self> {
         let headers = &mut record.headers;

@@ -53,7 +53,7 @@ pub struct Replay {
     /// The number of skipped failures at which it ends, so that the report can name each one.
     pub failures_max: usize,
     /// Tells the user of a failure before the position passes it, since a crash would lose the report. An error ends the replay.
-    pub announce: fn(&FailedLetter) -> io::Result<()>,
+    pub announce: fn(&FailedDeadLetter) -> io::Result<()>,
     /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
     pub batch_bytes_max: usize,
     /// The time after which it reads no more letters.
@@ -70,7 +70,7 @@ pub struct Report {
     /// The number of offsets after the stored position that the dead letter topic no longer has.
     pub deleted: i64,
     /// The letters that cannot be replayed.
-    pub failures: Vec<FailedLetter>,
+    pub failures: Vec<FailedDeadLetter>,
     /// The number of offsets that are left; `None` if the replay has not begun.
     pub remaining: Option<i64>,
     /// True once the position at the start is stored, so that a repetition can continue from it.
@@ -79,7 +79,7 @@ pub struct Report {
 
 /// A letter that cannot be replayed.
 #[derive(Clone, Debug)]
-pub struct FailedLetter {
+pub struct FailedDeadLetter {
     /// Its partition in the dead letter topic.
     pub partition: TopicPartition,
     /// Its offset there.

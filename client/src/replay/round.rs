@@ -7,10 +7,10 @@ use bytes::Bytes;
 use protocol::batch::Header;
 use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 
-use super::letter::Letter;
+use super::letter::DeadLetterRecord;
 use super::reader::{Read, Reader};
 use super::round_size::RoundSize;
-use super::{FailedLetter, Replay, Report};
+use super::{FailedDeadLetter, Replay, Report};
 use crate::admin::Admin;
 use crate::boxed;
 use crate::consumer::{self, Peek};
@@ -57,10 +57,10 @@ struct Target {
 
 impl Round {
     /// Returns the letters that cannot be replayed.
-    pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedLetter> {
+    pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedDeadLetter> {
         self.entries.iter().filter_map(|(offset, entry)| match entry {
             Entry::Failed(why) => {
-                Some(FailedLetter { partition: of.clone(), offset: *offset, why: why.clone() })
+                Some(FailedDeadLetter { partition: of.clone(), offset: *offset, why: why.clone() })
             }
             Entry::Job(_) | Entry::Foreign => None,
         })
@@ -143,7 +143,8 @@ impl<'a> Source<'a> {
     }
 
     async fn entry(&mut self, record: consumer::Record) -> Result<Entry, Error> {
-        let letter = Letter::parse(record).filter(|letter| letter.group == self.plan.group);
+        let letter =
+            DeadLetterRecord::parse(record).filter(|letter| letter.group == self.plan.group);
         let Some(mut letter) = letter else { return Ok(Entry::Foreign) };
         let (origin, offset) = (&letter.origin, letter.offset);
         let Some(&target) = self.targets.get(&origin.topic) else {
@@ -170,7 +171,7 @@ impl<'a> Source<'a> {
     /// Returns the record that a letter is about, or the reason why it cannot be used.
     async fn original(
         &mut self,
-        letter: &Letter,
+        letter: &DeadLetterRecord,
         topic: TopicId,
     ) -> Result<Result<consumer::Record, &'static str>, Error> {
         let record = match self.originals.read(&letter.origin, letter.offset).await? {

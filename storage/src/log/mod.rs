@@ -121,11 +121,11 @@ pub struct Log {
     beyond_repair: Vec<Range<Offset>>,
     /// The offset from which records may be missing or wrong.
     suspect: Option<Offset>,
-    /// The index of the sealed segment that [`Log::cool`] visited last.
-    cooled: usize,
-    /// True if a segment was handed to a reader since the last call of [`Log::cool`].
+    /// The index of the sealed segment that [`Log::evict_idle`] visited last.
+    idle_evicted: usize,
+    /// True if a segment was handed to a reader since the last call of [`Log::evict_idle`].
     was_read: AtomicBool,
-    /// The number of further calls of [`Log::cool`] after which a quiet log has released everything.
+    /// The number of further calls of [`Log::evict_idle`] after which a quiet log has released everything.
     coolings_left: usize,
     /// Set when a sync or a write fails; never cleared.
     failed: Arc<AtomicBool>,
@@ -139,8 +139,8 @@ struct Sealed {
     size: u64,
 }
 
-/// The maximum number of sealed segments that one call of [`Log::cool`] visits, so that it stays fast in a large log.
-const COOLED_AT_ONCE: usize = 1000;
+/// The maximum number of sealed segments that one call of [`Log::evict_idle`] visits, so that it stays fast in a large log.
+const EVICTED_AT_ONCE: usize = 1000;
 
 /// Pending work for the next flush, apart from syncing the active segment.
 #[derive(Debug, Default)]
@@ -267,24 +267,24 @@ impl Log {
 
     /// Releases resources that can be restored on demand. Call this periodically. The active segment keeps its map, file and memory if it
     /// was appended to since the last call. The other segments close their index files, and release the entries that are saved there.
-    pub fn cool(&mut self) {
+    pub fn evict_idle(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
-        let is_cold = self.active.cool(synced);
+        let is_cold = self.active.evict_idle(synced);
         // A reader may open its indexes after this call, so another full turn must follow.
         self.coolings_left = match std::mem::take(self.was_read.get_mut()) || !is_cold {
-            true => self.sealed.len() / COOLED_AT_ONCE + 1,
+            true => self.sealed.len() / EVICTED_AT_ONCE + 1,
             false => self.coolings_left.saturating_sub(1),
         };
-        for _ in 0..self.sealed.len().min(COOLED_AT_ONCE) {
-            self.cooled = (self.cooled + 1) % self.sealed.len();
-            let Some(Sealed { segment, .. }) = self.sealed.get(self.cooled) else { continue };
-            if segment.cool_indexes() > 0 {
+        for _ in 0..self.sealed.len().min(EVICTED_AT_ONCE) {
+            self.idle_evicted = (self.idle_evicted + 1) % self.sealed.len();
+            let Some(Sealed { segment, .. }) = self.sealed.get(self.idle_evicted) else { continue };
+            if segment.evict_idle_indexes() > 0 {
                 self.unsynced.save_indexes(segment);
             }
         }
     }
 
-    /// Returns whether a log that has not changed since [`Log::cool`] needs another call.
+    /// Returns whether a log that has not changed since [`Log::evict_idle`] needs another call.
     pub fn is_warm(&self) -> bool {
         self.coolings_left > 0 || self.was_read.load(Ordering::Relaxed)
     }

@@ -192,7 +192,7 @@ impl Loader<'_> {
             lost: None,
             beyond_repair: Vec::new(),
             suspect: listing.suspects.iter().copied().chain(report.suspect).min(),
-            cooled: 0,
+            idle_evicted: 0,
             was_read: true.into(),
             coolings_left: 0,
             failed: Arc::default(),

@@ -36,7 +36,7 @@ pub(super) fn mark(
 }
 
 impl Log {
-    /// Returns the offset from which records may be missing or wrong. If it is below the log start offset, that offset is in doubt.
+    /// Returns the offset from which records may be missing or wrong. If it is below the log start offset, that offset is unverified.
     pub fn suspect_from(&self) -> Option<Offset> {
         self.suspect
     }

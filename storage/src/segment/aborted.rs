@@ -109,13 +109,13 @@ impl Segment {
         };
         drop(aborted);
         if !matches!(*surplus, Surplus::Growing) {
-            self.cool_aborted();
+            self.evict_idle_aborted();
         }
         Ok(index)
     }
 
     /// Releases the memory of the entries, if the file has them all.
-    pub(super) fn cool_aborted(&self) {
+    pub(super) fn evict_idle_aborted(&self) {
         let mut aborted = lock(&self.aborted);
         aborted.unsaved.shrink_to_fit();
         let blocks = match &aborted.known {

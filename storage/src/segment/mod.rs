@@ -346,17 +346,17 @@ impl Segment {
     }
 
     /// Releases the index entries that are saved. Returns the number of unsaved ones.
-    pub(crate) fn cool_indexes(&self) -> usize {
-        self.cool_aborted();
+    pub(crate) fn evict_idle_indexes(&self) -> usize {
+        self.evict_idle_aborted();
         let (mut offsets, mut times) = (self.offsets(), self.times());
-        offsets.cool();
-        times.cool();
+        offsets.evict_idle();
+        times.evict_idle();
         offsets.unsaved() + times.unsaved()
     }
 
     /// Releases memory, maps and files that can be restored on demand.
-    pub(crate) fn cool(&self) {
-        self.cool_indexes();
+    pub(crate) fn evict_idle(&self) {
+        self.evict_idle_indexes();
         drop(self.log.take_map());
         self.log.close();
     }

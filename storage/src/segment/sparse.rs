@@ -129,7 +129,7 @@ impl<E: Entry> Sparse<E> {
     }
 
     /// Releases the memory of all entries that are also in the file.
-    pub(crate) fn cool(&mut self) {
+    pub(crate) fn evict_idle(&mut self) {
         self.close();
         self.forget_saved(0);
         self.tail.shrink_to_fit();

@@ -166,7 +166,7 @@ impl View {
         }
         *lock(&self.segment.largest) = largest;
         // A pass over a large log must not keep all of its index files open.
-        self.segment.cool_indexes();
+        self.segment.evict_idle_indexes();
         Ok(largest)
     }
 

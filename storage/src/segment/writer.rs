@@ -46,7 +46,7 @@ pub(crate) struct Writer {
     /// Held while there is unsynced data, so that the file stays open.
     file: Option<Arc<AnyFile>>,
     map: Option<Arc<AnyMap>>,
-    /// The number of appends since the last [`Writer::cool`].
+    /// The number of appends since the last [`Writer::evict_idle`].
     appends: u32,
     /// The number of bytes since the last index entry.
     since_entry: u64,
@@ -315,14 +315,14 @@ impl Writer {
     }
 
     /// Releases everything that an idle segment does not need. Unsynced data is kept. Returns whether it did.
-    pub(crate) fn cool(&mut self, synced: bool) -> bool {
+    pub(crate) fn evict_idle(&mut self, synced: bool) -> bool {
         let busy = std::mem::take(&mut self.appends) > 0;
         let is_idle = !busy && synced;
         if is_idle {
             self.step = STEP_MIN;
             self.recent = VecDeque::new();
             (self.file, self.map) = (None, None);
-            self.segment.cool();
+            self.segment.evict_idle();
         }
         is_idle
     }

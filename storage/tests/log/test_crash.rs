@@ -105,7 +105,7 @@ impl Run {
                 16 => self.retain(log),
                 17 => log.release_preallocated().map_err(drop),
                 18 => {
-                    log.cool();
+                    log.evict_idle();
                     Ok(())
                 }
                 _ => self.start_over(log),

@@ -44,9 +44,9 @@ fn indexes_of_sealed_segments_are_unloaded_and_loaded_again() {
             assert!(!is_in_memory(&log));
             assert_eq!(read(&log, Offset(100), limits)[7], 100);
             assert!(is_in_memory(&log));
-            log.cool();
+            log.evict_idle();
             flush(&mut log);
-            log.cool();
+            log.evict_idle();
         }
     }
 }
@@ -128,8 +128,8 @@ fn a_reader_of_a_growing_segment_uses_its_index() {
         flush(log);
     };
     more(&mut log);
-    log.cool();
-    log.cool();
+    log.evict_idle();
+    log.evict_idle();
     let plan = log.read(Offset(300), all(Offset(301))).expect("within");
     more(&mut log);
     let magic_of_first = 16;
@@ -148,8 +148,8 @@ fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
     flush(&mut log);
-    log.cool();
-    log.cool();
+    log.evict_idle();
+    log.evict_idle();
     disk.remove_file(&path("00000000000000000000.index")).expect("it was written");
     assert!(!read(&log, Offset(300), all(Offset(301))).is_empty());
     for _ in 0..4 {

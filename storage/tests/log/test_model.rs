@@ -25,7 +25,7 @@ pub(crate) enum Step {
     RetainBytes(Index),
     CloseAndOpen,
     DropAndOpen,
-    Cool,
+    EvictIdle,
     GiveBackSpace,
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
         1 => any::<Index>().prop_map(Step::RetainBytes),
         2 => Just(Step::CloseAndOpen),
         2 => Just(Step::DropAndOpen),
-        1 => Just(Step::Cool),
+        1 => Just(Step::EvictIdle),
         1 => Just(Step::GiveBackSpace),
     ]
 }
@@ -140,7 +140,7 @@ impl Pair {
                 drop(self.log.take());
                 self.reopen(false);
             }
-            Step::Cool => self.log().cool(),
+            Step::EvictIdle => self.log().evict_idle(),
             Step::GiveBackSpace => self.log().release_preallocated().expect("cut"),
         }
         let log = self.log.as_ref().expect("open");

@@ -82,7 +82,7 @@ proptest! {
             mover.switch(pair.log()).expect("it switches");
             (pair.dir, pair.model.flushed) = (to.partition_path(&partition()), pair.model.end());
             prop_assert_eq!(from.folders().expect("listed"), []);
-            pair.run(&Step::Cool);
+            pair.run(&Step::EvictIdle);
             pair.run(&Step::FindTimestamp(40));
             (from, to) = (to, from);
         }
@@ -191,13 +191,13 @@ fn a_log_stays_in_service_if_its_dir_has_no_room_for_the_new_name() {
     flush(&mut log);
     let (expected, mut mover) = (content(&log), Mover::begin(&a, &b).expect("it begins"));
     // Closes the files, so that they have to be opened again afterwards.
-    (0..2).for_each(|_| log.cool());
+    (0..2).for_each(|_| log.evict_idle());
     let refused = log.relocate(&mut mover.copy, &b.partition_path(&partition()), || {
         disk.inject(Fault::Name, 1);
         mover.folders.commit(&a).map(drop)
     });
     assert!(matches!(refused, Err(RelocateError::Copy(_))), "{refused:?}");
-    (0..2).for_each(|_| log.cool());
+    (0..2).for_each(|_| log.evict_idle());
     assert_eq!(content(&log), expected);
     log.append_leader(vec![batch(&[1], 10)], by(100)).expect("appended");
     mover.switch(&mut log).expect("a second attempt succeeds");

@@ -24,8 +24,8 @@ fn written(disk: &MemDisk, config: LogConfig, batches: i64) -> Log {
 
 /// Makes the log close its files, as it does when idle.
 fn close_files(log: &mut Log) {
-    log.cool();
-    log.cool();
+    log.evict_idle();
+    log.evict_idle();
 }
 
 /// The file used to be opened during the first write, where every error is fatal, so the log dir went offline.

@@ -25,8 +25,8 @@ const SYNCING: Duration = Duration::from_secs(20);
 type Log = BTreeMap<Offset, Bytes>;
 
 /// Waits until all replicas are in sync and identical, and all their records are visible. Reports a violation on timeout.
-pub(super) async fn converge(world: &World, admin: &Admin, patience: Duration) {
-    let limit = Instant::now() + patience;
+pub(super) async fn converge(world: &World, admin: &Admin, max_wait: Duration) {
+    let limit = Instant::now() + max_wait;
     while let Err(why) = compare_all(world, admin).await {
         if Instant::now() >= limit {
             return world.broken(format!("the replicas do not converge: {why}"));

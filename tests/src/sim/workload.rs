@@ -377,7 +377,7 @@ async fn give_back(world: &World, admin: &Admin) {
     if let Err(error) = admin.delete_topics(&topics).await {
         return world.broken(format!("cannot delete the topics: {error}"));
     }
-    let patience = Instant::now() + HEALING;
+    let max_wait = Instant::now() + HEALING;
     loop {
         sleep(Duration::from_millis(500)).await;
         for deleted in admin.deleted_topics().await.unwrap_or_default() {
@@ -387,7 +387,7 @@ async fn give_back(world: &World, admin: &Admin) {
         if left.is_empty() {
             return;
         }
-        if Instant::now() >= patience {
+        if Instant::now() >= max_wait {
             return world.broken(format!("deleted topics have folders left: {left:?}"));
         }
     }

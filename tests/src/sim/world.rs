@@ -134,8 +134,8 @@ impl World {
     }
 
     /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time to stop.
-    pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
-        self.cluster_at(self.shape.brokers(), client, patience)
+    pub(super) fn cluster_for(&self, client: u32, max_wait: Duration) -> Cluster {
+        self.cluster_at(self.shape.brokers(), client, max_wait)
     }
 
     /// Returns the cluster for a client that does not bootstrap from this node.
@@ -144,8 +144,8 @@ impl World {
         self.cluster_at(others.collect(), 0, Duration::from_secs(60))
     }
 
-    fn cluster_at(&self, brokers: Vec<NodeId>, client: u32, patience: Duration) -> Cluster {
-        Cluster::lazily(self.options(brokers, client, patience))
+    fn cluster_at(&self, brokers: Vec<NodeId>, client: u32, max_wait: Duration) -> Cluster {
+        Cluster::lazily(self.options(brokers, client, max_wait))
     }
 
     /// Returns the options of a client that bootstraps from these brokers.
@@ -153,11 +153,11 @@ impl World {
         &self,
         brokers: Vec<NodeId>,
         client: u32,
-        patience: Duration,
+        max_wait: Duration,
     ) -> ClusterOptions {
         let brokers = brokers.into_iter().map(|id| Address::new(self.host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());
-        options.operation_timeout = patience;
+        options.operation_timeout = max_wait;
         options.connection.request_timeout = Duration::from_secs(10);
         let world = self.clone();
         options.platform = Platform {

@@ -132,7 +132,7 @@ fn zookeeper_status(port: u16) -> String {
     let mut answer = String::new();
     if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {
         // A connection that was accepted too early never gets a response.
-        let _patience = stream.set_read_timeout(Some(Duration::from_secs(1)));
+        let _max_wait = stream.set_read_timeout(Some(Duration::from_secs(1)));
         let _closed_early =
             stream.write_all(b"srvr").and_then(|()| stream.read_to_string(&mut answer));
     }

@@ -32,7 +32,7 @@ const SEARCH_SHARE: f64 = 0.75;
 /// The shortest trial, with its warm-up.
 const TRIAL_MIN: Duration = Duration::from_millis(300);
 /// The time for which producers and consumers wait for a broker. A failover takes less.
-const PATIENCE: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(45);
 /// The time for which an interrupted test waits for its topic to be created, so that it can remove it.
 const CREATION_WAIT: Duration = Duration::from_secs(5);
 const PARTITIONS_PER_BROKER: usize = 4;
@@ -332,7 +332,7 @@ fn template(arguments: &Assess, session: &Session, partitions: usize) -> Result<
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let clients = (processors / 2).clamp(1, partitions.min(8));
     let mut options = ProducerArgs::default().options(&arguments.brokers)?;
-    options.delivery_timeout = PATIENCE;
+    options.delivery_timeout = TIMEOUT;
     Ok(Plan {
         run: 0,
         cluster: session.options(),
@@ -353,7 +353,7 @@ fn template(arguments: &Assess, session: &Session, partitions: usize) -> Result<
             options: consumer_options(&arguments.brokers, OffsetAt::Start, false)?,
             is_verified: true,
             is_from_start: true,
-            idle_timeout: PATIENCE,
+            idle_timeout: TIMEOUT,
         }),
         warmup: Duration::ZERO,
         duration: None,

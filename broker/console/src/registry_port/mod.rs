@@ -44,12 +44,12 @@ const HOST_BYTES_MAX: usize = 260;
 #[derive(Debug)]
 pub struct RegistryPort {
     address: SocketAddr,
-    door: Arc<Door>,
+    state: Arc<HandlerState>,
 }
 
 /// The state that all requests of the port share.
 #[derive(Debug)]
-struct Door {
+struct HandlerState {
     hosts: Hosts,
     refused_host: Once,
     backend: Backend,
@@ -79,8 +79,9 @@ impl RegistryPort {
             false => Hosts::of_broker(config, address, port.address),
         };
         let broker = Arc::clone(&local.broker);
-        let door = Door { hosts, refused_host: Once::new(), backend: Backend::Local(local) };
-        Ok(Self::serve(port, tls, door, broker, stopping))
+        let state =
+            HandlerState { hosts, refused_host: Once::new(), backend: Backend::Local(local) };
+        Ok(Self::serve(port, tls, state, broker, stopping))
     }
 
     /// Serves the registry of another process's cluster, without logins. `names` are further host names of the port.
@@ -92,25 +93,25 @@ impl RegistryPort {
     ) -> io::Result<Self> {
         let port = Port::bind("SCHEMA_REGISTRY_LISTENERS", address).await?;
         let hosts = Hosts::new(names, address, port.address);
-        let door = Door {
+        let state = HandlerState {
             hosts,
             refused_host: Once::new(),
             backend: Backend::Proxy(Box::new(Proxy::new(cluster))),
         };
-        Ok(Self::serve(port, None, door, Arc::default(), stopping))
+        Ok(Self::serve(port, None, state, Arc::default(), stopping))
     }
 
     fn serve(
         port: Port,
         tls: Option<Arc<ServerTls>>,
-        door: Door,
+        state: HandlerState,
         broker: Arc<OnceLock<Arc<Broker>>>,
         stopping: watch::Receiver<bool>,
     ) -> Self {
-        let (address, door) = (port.address, Arc::new(door));
-        let router = Router::new().fallback(respond).with_state(Arc::clone(&door));
+        let (address, state) = (port.address, Arc::new(state));
+        let router = Router::new().fallback(respond).with_state(Arc::clone(&state));
         Site { router, limits: LIMITS, broker, stopping }.serve(port, tls);
-        Self { address, door }
+        Self { address, state }
     }
 
     /// Returns the address of the port.
@@ -120,26 +121,26 @@ impl RegistryPort {
 
     /// Lets the port of a broker pass requests to that broker.
     pub fn open_to(&self, broker: &Arc<Broker>) {
-        if let Backend::Local(local) = &self.door.backend {
+        if let Backend::Local(local) = &self.state.backend {
             local.broker.get_or_init(|| Arc::clone(broker));
         }
     }
 }
 
 async fn respond(
-    State(door): State<Arc<Door>>,
+    State(state): State<Arc<HandlerState>>,
     Extension(from): Extension<Arc<Visitor>>,
     request: Request,
 ) -> Response {
     let accepted = media_type::accepted(request.headers());
     let reply = match accepted {
-        Some(_) => door.answer(&from, request).await,
+        Some(_) => state.answer(&from, request).await,
         None => Err(Refusal::NotAcceptable),
     };
     response(reply.unwrap_or_else(Refusal::into_reply), accepted.unwrap_or(media_type::DEFAULT))
 }
 
-impl Door {
+impl HandlerState {
     async fn answer(&self, from: &Visitor, request: Request) -> Result<RegistryReply, Refusal> {
         let (method, headers) = (request.method(), request.headers());
         if !self.hosts.serves(headers) {

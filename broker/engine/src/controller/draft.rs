@@ -43,7 +43,7 @@ impl Draft {
 
     /// Returns whether a replica is able to lead.
     pub(super) fn can_lead(&self, id: NodeId, key: Key) -> bool {
-        self.condition(id, key).is_some_and(|condition| condition < Condition::InDoubt)
+        self.condition(id, key).is_some_and(|condition| condition < Condition::Unverified)
     }
 
     /// Notes that this broker is alive, because a message from it has just arrived.

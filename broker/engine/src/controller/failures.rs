@@ -32,8 +32,8 @@ pub enum Condition {
     Full,
     /// Most other brokers cannot connect to its broker. Clients perhaps can.
     Unreachable,
-    /// It is in [doubt](crate::partition::Doubt), and must not lead.
-    InDoubt,
+    /// It is [unverified](crate::partition::UnverifiedReason), and must not lead.
+    Unverified,
     /// It can do nothing: its disk hangs or has failed (KIP-112), its log cannot be opened, or a thread has panicked under its lock.
     Failed,
 }
@@ -73,7 +73,7 @@ enums! {
         0 => Healthy,
         1 => Full,
         2 => Unreachable,
-        3 => InDoubt,
+        3 => Unverified,
         4 => Failed,
         5 => Stopping,
         6 => ShuttingDown,

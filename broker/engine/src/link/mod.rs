@@ -5,7 +5,7 @@
 //! ```
 //!
 //! A link switches once and as a whole, while its clients are stopped. `finish --force` ends it in
-//! either state. The module is pure: brokers compare the clusters, and report [`Obstacle`]s.
+//! either state. The module is pure: brokers compare the clusters, and report [`FailedPrecondition`]s.
 
 mod batches;
 mod observation;
@@ -13,4 +13,4 @@ mod preconditions;
 
 pub use batches::have_diverged;
 pub use observation::{Observation, SourceEnd};
-pub use preconditions::{Check, Command, Obstacle, list};
+pub use preconditions::{Check, Command, FailedPrecondition, list};

@@ -6,7 +6,7 @@
 use protocol::ids::{Offset, ProducerId};
 use protocol::link::Progress;
 
-use super::{Check, Obstacle};
+use super::{Check, FailedPrecondition};
 
 /// The state of a link's topics on both sides. The source is read first, so this cluster's offsets
 /// are never the older ones.
@@ -14,8 +14,8 @@ use super::{Check, Obstacle};
 pub struct Observation {
     /// Every partition of the topics, always in the same order.
     pub partitions: Vec<(Progress, SourceEnd)>,
-    /// The obstacle that the members of the source's groups are, if there are any.
-    pub members: Option<Obstacle>,
+    /// The failed precondition that the members of the source's groups are, if there are any.
+    pub members: Option<FailedPrecondition>,
     /// The transactional ids that have an open transaction at the source.
     pub open_transactions: Vec<String>,
 }
@@ -33,8 +33,8 @@ pub struct SourceEnd {
 }
 
 impl Observation {
-    /// Returns the obstacles to a switch. `earlier` is a previous observation of the same partitions.
-    pub fn obstacles(&self, earlier: &Self) -> Vec<Obstacle> {
+    /// Returns the failed preconditions to a switch. `earlier` is a previous observation of the same partitions.
+    pub fn failed_preconditions(&self, earlier: &Self) -> Vec<FailedPrecondition> {
         assert_eq!(self.partitions.len(), earlier.partitions.len(), "the partitions are the same");
         let found = [
             self.lag(),
@@ -46,7 +46,7 @@ impl Observation {
         found.into_iter().flatten().collect()
     }
 
-    fn lag(&self) -> Option<Obstacle> {
+    fn lag(&self) -> Option<FailedPrecondition> {
         let mut differing = Vec::new();
         for (here, source) in &self.partitions {
             let partition = here.partition();
@@ -62,10 +62,10 @@ impl Observation {
             }
         }
         let remedy = "Wait until the copy has caught up.";
-        Obstacle::of(Check::Lag, "the logs end at different offsets", differing, remedy)
+        FailedPrecondition::of(Check::Lag, "the logs end at different offsets", differing, remedy)
     }
 
-    fn producers(&self, earlier: &Self) -> Option<Obstacle> {
+    fn producers(&self, earlier: &Self) -> Option<FailedPrecondition> {
         let mut written = Vec::new();
         for ((here, source), (_, before)) in self.partitions.iter().zip(&earlier.partitions) {
             let partition = here.partition();
@@ -82,10 +82,10 @@ impl Observation {
             }
         }
         let problem = "producers have written to the source in the last few seconds";
-        Obstacle::of(Check::Producers, problem, written, "Stop them.")
+        FailedPrecondition::of(Check::Producers, problem, written, "Stop them.")
     }
 
-    fn transactions(&self) -> Option<Obstacle> {
+    fn transactions(&self) -> Option<FailedPrecondition> {
         let mut open = Vec::new();
         for id in &self.open_transactions {
             open.push(format!("\"{id}\""));
@@ -97,10 +97,15 @@ impl Observation {
             }
         }
         let remedy = "Wait until they end or time out.";
-        Obstacle::of(Check::Transactions, "transactions are open at the source", open, remedy)
+        FailedPrecondition::of(
+            Check::Transactions,
+            "transactions are open at the source",
+            open,
+            remedy,
+        )
     }
 
-    fn replicas(&self) -> Option<Obstacle> {
+    fn replicas(&self) -> Option<FailedPrecondition> {
         let mut unfit = Vec::new();
         for (here, _) in &self.partitions {
             let partition = here.partition();
@@ -112,7 +117,7 @@ impl Observation {
             }
         }
         let remedy = "Run `sapwood doctor` for details.";
-        Obstacle::of(Check::Replicas, "partitions cannot accept records", unfit, remedy)
+        FailedPrecondition::of(Check::Replicas, "partitions cannot accept records", unfit, remedy)
     }
 }
 
@@ -151,15 +156,19 @@ mod tests {
             (|here, _| here.has_replicas = false, Check::Replicas, "min.insync.replicas"),
             (|here, _| here.has_space = false, Check::Replicas, "disk is full"),
         ];
-        assert_eq!(at_rest().obstacles(&at_rest()), []);
+        assert_eq!(at_rest().failed_preconditions(&at_rest()), []);
         for (change, check, text) in cases {
             let mut seen = at_rest();
             let (here, source) = &mut seen.partitions[0];
             change(here, source);
-            let obstacles = seen.obstacles(&at_rest());
-            assert_eq!(obstacles.len(), 1, "{obstacles:?}");
-            assert_eq!(obstacles[0].check, check);
-            assert!(obstacles[0].to_string().contains(text), "{}", obstacles[0]);
+            let failed_preconditions = seen.failed_preconditions(&at_rest());
+            assert_eq!(failed_preconditions.len(), 1, "{failed_preconditions:?}");
+            assert_eq!(failed_preconditions[0].check, check);
+            assert!(
+                failed_preconditions[0].to_string().contains(text),
+                "{}",
+                failed_preconditions[0]
+            );
         }
     }
 
@@ -167,15 +176,18 @@ mod tests {
     fn a_log_that_has_grown_since_the_earlier_observation_has_a_producer() {
         let mut earlier = at_rest();
         earlier.partitions[0].1.high_watermark = Offset(8);
-        let checks = Vec::from_iter(at_rest().obstacles(&earlier).iter().map(|found| found.check));
+        let checks = Vec::from_iter(
+            at_rest().failed_preconditions(&earlier).iter().map(|found| found.check),
+        );
         assert_eq!(checks, [Check::Producers]);
     }
 
     #[test]
     fn members_and_transactions_without_records_are_reported_together() {
-        let members = Some(Obstacle::new(Check::Members, "members", ""));
+        let members = Some(FailedPrecondition::new(Check::Members, "members", ""));
         let seen = Observation { members, open_transactions: vec!["t".into()], ..at_rest() };
-        let checks = Vec::from_iter(seen.obstacles(&at_rest()).iter().map(|found| found.check));
+        let checks =
+            Vec::from_iter(seen.failed_preconditions(&at_rest()).iter().map(|found| found.check));
         assert_eq!(checks, [Check::Members, Check::Transactions]);
     }
 }

@@ -69,7 +69,7 @@ pub enum Command {
 
 /// A condition that does not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Obstacle {
+pub struct FailedPrecondition {
     /// The condition.
     pub check: Check,
     problem: String,
@@ -85,9 +85,13 @@ impl Command {
     }
 
     /// Returns the result of each precondition. The command may proceed if all of them have passed.
-    pub fn judge(self, is_forced: bool, obstacles: &[Obstacle]) -> Vec<LinkCheck> {
+    pub fn judge(
+        self,
+        is_forced: bool,
+        failed_preconditions: &[FailedPrecondition],
+    ) -> Vec<LinkCheck> {
         // If a cluster does not respond, the other conditions are unknown.
-        let is_complete = obstacles.iter().all(|it| it.check != Check::Clusters);
+        let is_complete = failed_preconditions.iter().all(|it| it.check != Check::Clusters);
         let mut checks = Vec::new();
         for (check, rules, condition) in &PRECONDITIONS {
             let result = |passed, is_forced, text| LinkCheck {
@@ -96,14 +100,15 @@ impl Command {
                 is_forced,
                 text,
             };
-            let found: Vec<_> = obstacles.iter().filter(|it| it.check == *check).collect();
+            let found: Vec<_> =
+                failed_preconditions.iter().filter(|it| it.check == *check).collect();
             match self.rule(rules) {
                 Skip => {}
                 _ if found.is_empty() => {
                     checks.extend(is_complete.then(|| result(true, false, String::new())));
                 }
                 Force if is_forced => {
-                    let losses = found.into_iter().flat_map(Obstacle::in_full);
+                    let losses = found.into_iter().flat_map(FailedPrecondition::in_full);
                     checks.extend(losses.map(|loss| result(true, true, loss)));
                 }
                 Force | Must => {
@@ -123,13 +128,13 @@ impl Command {
     }
 }
 
-impl Obstacle {
-    /// Returns an obstacle without items. `problem` is a clause in lower case, and `remedy` a sentence.
+impl FailedPrecondition {
+    /// Returns a failed precondition without items. `problem` is a clause in lower case, and `remedy` a sentence.
     pub fn new(check: Check, problem: impl Into<String>, remedy: &'static str) -> Self {
         Self { check, problem: problem.into(), items: Vec::new(), remedy }
     }
 
-    /// Returns an obstacle that names these items, or `None` if there are none.
+    /// Returns a failed precondition that names these items, or `None` if there are none.
     pub fn of(
         check: Check,
         problem: &str,
@@ -140,7 +145,7 @@ impl Obstacle {
         (!items.is_empty()).then(|| Self { items, ..Self::new(check, problem, remedy) })
     }
 
-    /// Returns the obstacle as a problem of a link in this state, with the actions that it prevents. Returns `None` if it prevents none.
+    /// Returns the failed precondition as a problem of a link in this state, with the actions that it prevents. Returns `None` if it prevents none.
     pub fn as_problem(&self, state: LinkState) -> Option<String> {
         let actions = state.actions().iter().copied();
         let prevented = actions.filter(|action| Command::Change(*action).needs(self.check));
@@ -158,7 +163,7 @@ impl Obstacle {
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for FailedPrecondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.problem)?;
         if let Some(items) = list(self.items.iter().cloned()) {
@@ -182,8 +187,9 @@ mod tests {
     use super::*;
 
     fn results(action: LinkAction, is_forced: bool, check: Check) -> Vec<(bool, String)> {
-        let obstacle = Obstacle::of(check, "lost", (0..12).map(|it| it.to_string()), "Wait.");
-        let checks = Command::Change(action).judge(is_forced, obstacle.as_slice());
+        let failed_precondition =
+            FailedPrecondition::of(check, "lost", (0..12).map(|it| it.to_string()), "Wait.");
+        let checks = Command::Change(action).judge(is_forced, failed_precondition.as_slice());
         checks.into_iter().filter(|it| !it.text.is_empty()).map(|it| (it.passed, it.text)).collect()
     }
 

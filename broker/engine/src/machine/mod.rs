@@ -22,7 +22,6 @@
 //! - **forgetting**: the state that `apply` rebuilds is valid even though all soft state is lost.
 
 mod api_error;
-mod fate;
 pub mod fields;
 mod marker_cursor;
 mod partitioner;
@@ -31,13 +30,13 @@ mod requests;
 mod small_map;
 mod string_id;
 mod timers;
+mod transaction_outcome;
 
 use std::time::Duration;
 
 use protocol::ids::TimestampMs;
 
 pub use api_error::ApiError;
-pub use fate::Fate;
 pub use marker_cursor::MarkerCursor;
 pub use partitioner::partition_for;
 pub use producer::{BatchKind, Producer};
@@ -45,6 +44,7 @@ pub(crate) use requests::requests;
 pub use small_map::SmallMap;
 pub(crate) use string_id::string_id;
 pub(crate) use timers::Timers;
+pub use transaction_outcome::TransactionOutcome;
 
 /// A time on the host's monotonic clock, measured from its start. Used for deadlines, so that a jump of the wall clock
 /// does not expire anything.

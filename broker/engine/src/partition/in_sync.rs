@@ -24,7 +24,7 @@ pub struct IsrProposal {
     /// The replicas that join the ISR, each with the broker epoch of the process that reported its progress (KIP-903).
     pub joining: Vec<(NodeId, i64)>,
     /// True if an earlier attempt had no response, and may still take effect.
-    pub is_in_doubt: bool,
+    pub is_unverified: bool,
 }
 
 /// The status of a proposal that the controller has rejected.
@@ -127,7 +127,7 @@ impl<W: Waiter> Partition<W> {
         let partition_epoch = leader.replicas.partition_epoch();
         let epoch = leader.epoch();
         self.settle();
-        Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_in_doubt: false })
+        Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_unverified: false })
     }
 
     /// Returns whether [`Self::propose`] need not be called until the [outline](Self::outline) or a broker changes.
@@ -144,16 +144,16 @@ impl<W: Waiter> Partition<W> {
         proposal: &mut IsrProposal,
         code: ErrorCode,
     ) -> ProposalStatus {
-        let is_in_doubt = proposal.is_in_doubt;
+        let is_unverified = proposal.is_unverified;
         match code {
             ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => {
                 ProposalStatus::Overtaken
             }
             ErrorCode::NotController => ProposalStatus::Open,
-            ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => {
+            ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_unverified => {
                 ProposalStatus::Open
             }
-            ErrorCode::IneligibleReplica if is_in_doubt => {
+            ErrorCode::IneligibleReplica if is_unverified => {
                 let joining = std::mem::take(&mut proposal.joining);
                 proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
                 ProposalStatus::Open

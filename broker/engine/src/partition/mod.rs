@@ -13,7 +13,6 @@
 pub mod budget;
 mod deferred;
 mod deletion;
-mod doubt;
 mod durability;
 mod fetch;
 mod follower;
@@ -24,6 +23,7 @@ mod leader;
 mod lease;
 mod linked;
 mod listing;
+mod maintenance;
 mod offsets;
 mod outline;
 mod pending;
@@ -33,7 +33,7 @@ mod replicas;
 mod restored;
 mod retention;
 mod tier;
-mod upkeep;
+mod verification;
 mod waiters;
 
 use std::io;
@@ -51,7 +51,6 @@ use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::{Deletion, Offloaded};
-pub use doubt::{Comparison, Doubt, Verdict};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
 pub use history::RemotePlan;
@@ -60,6 +59,7 @@ pub use leader::{Leader, Leadership};
 pub use lease::Lease;
 pub use linked::{CopyError, CopyPosition, SourceRecords};
 pub use listing::{ListedOffset, Listing, OffsetSpec};
+pub use maintenance::LogMaintenance;
 pub use offsets::Offsets;
 pub use outline::{Interest, Outline};
 pub use pending::PendingRecords;
@@ -68,7 +68,7 @@ pub use protocol::Isolation;
 pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
 pub use retention::{Circumstances, LocalRetention, Offload, Policy, Reason};
 pub use tier::{Seek, Tier, Upload};
-pub use upkeep::Upkeep;
+pub use verification::{Comparison, UnverifiedReason, Verdict};
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
 /// The role of this broker for a partition.
@@ -192,8 +192,8 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`] afterwards.
-    pub fn log_mut(&mut self) -> Upkeep<'_> {
-        Upkeep(&mut self.log)
+    pub fn log_mut(&mut self) -> LogMaintenance<'_> {
+        LogMaintenance(&mut self.log)
     }
 
     /// Returns the current offsets.

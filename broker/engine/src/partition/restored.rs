@@ -10,17 +10,17 @@ use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 use storage::producer::Origin;
 
 use super::{AppendError, Partition, Waiter};
-use crate::machine::{Fate, Producer};
+use crate::machine::{Producer, TransactionOutcome};
 
 impl<W: Waiter> Partition<W> {
     /// Writes the markers that this partition has missed. Call this under the same lock as [`Self::become_leader`], and again until it
     /// returns `Ok(true)`: then no transaction from before the undelete is open.
     ///
-    /// `restored_in` is the leader epoch of that undelete. `fate` gets each open transaction, and the leader epoch in which it began.
+    /// `restored_in` is the leader epoch of that undelete. `transaction_outcome` gets each open transaction, and the leader epoch in which it began.
     pub fn end_old_transactions(
         &mut self,
         restored_in: LeaderEpoch,
-        fate: impl Fn(Producer, LeaderEpoch) -> Option<Fate>,
+        transaction_outcome: impl Fn(Producer, LeaderEpoch) -> Option<TransactionOutcome>,
         now: TimestampMs,
     ) -> Result<bool, AppendError> {
         self.held.clear();
@@ -28,12 +28,14 @@ impl<W: Waiter> Partition<W> {
         if self.local_leader().is_err() {
             return Ok(true);
         }
-        let old = self.old_transactions(fate);
-        let pending = old.iter().filter(|(_, fate)| *fate != Fate::Continues);
+        let old = self.old_transactions(transaction_outcome);
+        let pending = old.iter().filter(|(_, transaction_outcome)| {
+            *transaction_outcome != TransactionOutcome::Continues
+        });
         self.held.extend(pending.map(|(producer, _)| producer.id));
         let mut are_ended = true;
-        for (producer, fate) in old {
-            let Fate::Ended(outcome, epoch) = fate else {
+        for (producer, transaction_outcome) in old {
+            let TransactionOutcome::Ended(outcome, epoch) = transaction_outcome else {
                 are_ended = false;
                 continue;
             };
@@ -82,12 +84,12 @@ impl<W: Waiter> Partition<W> {
 
     fn old_transactions(
         &self,
-        fate: impl Fn(Producer, LeaderEpoch) -> Option<Fate>,
-    ) -> Vec<(Producer, Fate)> {
+        transaction_outcome: impl Fn(Producer, LeaderEpoch) -> Option<TransactionOutcome>,
+    ) -> Vec<(Producer, TransactionOutcome)> {
         let old = self.log.producers().iter().filter_map(|(id, state)| {
             let first = state.open_since?.max(self.log.start_offset());
             let producer = Producer { id, epoch: state.epoch };
-            Some((producer, fate(producer, self.log.epochs().epoch_at(first)?)?))
+            Some((producer, transaction_outcome(producer, self.log.epochs().epoch_at(first)?)?))
         });
         old.collect()
     }

@@ -78,7 +78,7 @@ pub struct Policy {
 pub struct Circumstances {
     /// The topic's settings.
     pub policy: Policy,
-    /// The time; `None` while the clock is in doubt.
+    /// The time; `None` while the clock is not trusted.
     pub date: Option<TimestampMs>,
     /// True if the topic has just left the trash, and its owner has had no chance to raise `retention.ms`.
     pub is_undeleted: bool,

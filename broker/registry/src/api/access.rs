@@ -2,7 +2,7 @@
 
 use protocol::acl::Operation;
 
-use super::Rights;
+use super::CallerPermissions;
 use super::failure::{Code, Failure, Outcome};
 use crate::catalog::{Version, subject};
 
@@ -14,7 +14,7 @@ const ALL_TOPICS: &str = "*";
 
 /// The caller's rights, in terms of subjects.
 #[derive(Clone, Copy)]
-pub(super) struct Access<'a>(pub(super) &'a dyn Rights);
+pub(super) struct Access<'a>(pub(super) &'a dyn CallerPermissions);
 
 impl Access<'_> {
     /// Returns whether the caller has one of these permissions for a subject. It is not audited.

@@ -39,7 +39,8 @@ impl<'a> Call<'a> {
         context: &'a Context<'a>,
         checks: &'a mut Checks,
     ) -> Self {
-        let (query, catalog, access) = (&request.query, context.catalog, Access(context.rights));
+        let (query, catalog, access) =
+            (&request.query, context.catalog, Access(context.caller_permissions));
         Self { request, query, context, catalog, access, checks, entries: Vec::new() }
     }
 

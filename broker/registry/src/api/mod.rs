@@ -37,7 +37,7 @@ use crate::catalog::Catalog;
 use crate::record::Entry;
 
 /// The permissions of the caller. A resource is the name of a topic, or `None` for the cluster.
-pub(crate) trait Rights {
+pub(crate) trait CallerPermissions {
     /// Returns whether the caller has a permission, and records the decision in the audit log.
     fn require(&self, operation: Operation, resource: Option<&str>) -> bool;
 
@@ -69,7 +69,7 @@ pub(crate) enum Cost {
 /// Everything besides the request that an answer depends on.
 pub(crate) struct Context<'a> {
     pub(crate) catalog: &'a Catalog,
-    pub(crate) rights: &'a dyn Rights,
+    pub(crate) caller_permissions: &'a dyn CallerPermissions,
     /// The principal that pays for new records, if it has a limit.
     pub(crate) owner: Option<&'a Arc<str>>,
     /// A number that changes whenever acknowledged records may have been lost.

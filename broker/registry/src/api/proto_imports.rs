@@ -30,7 +30,9 @@ impl Call<'_> {
     /// Returns whether a version is a foreign import that the caller may get all the same.
     pub(super) fn may_use_import(&self, version: &Version) -> bool {
         let name = &version.place.subject;
-        if !self.is_foreign_import(name) || self.context.rights.is_denied(Operation::Read, name) {
+        if !self.is_foreign_import(name)
+            || self.context.caller_permissions.is_denied(Operation::Read, name)
+        {
             return false;
         }
         // A depth-first search through the schemas that import it, directly or not.
@@ -69,7 +71,8 @@ impl Call<'_> {
 
     /// Returns whether the caller may add versions of its own to a foreign import.
     pub(super) fn may_add_to_import(&self, name: &str) -> bool {
-        let rights = self.context.rights;
-        rights.may_share_name(name) && !rights.is_denied(Operation::Write, name)
+        let caller_permissions = self.context.caller_permissions;
+        caller_permissions.may_share_name(name)
+            && !caller_permissions.is_denied(Operation::Write, name)
     }
 }

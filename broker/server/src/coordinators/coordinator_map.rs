@@ -25,7 +25,7 @@ use tracing::error;
 use super::loading::read;
 use super::reservations::{NO_HEADROOM, Reservations};
 use crate::logs::damage::read_checks::ReadChecks;
-use crate::logs::dirs::monitor::Patience;
+use crate::logs::dirs::monitor::LockTimeout;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::sync::flush_queue::FlushQueue;
 use crate::peers::clock_check::ClockCheck;
@@ -254,7 +254,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let known = self.coordinators.write().remove(&partition);
         if let Some(known) = known {
             known.give_up();
-            self.reservations.doubt_all();
+            self.reservations.mark_all_stale();
         }
     }
 
@@ -316,7 +316,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let (moves, gone) = TopicMove::after_loading(&self.controller.image(), &topics);
         coordinator.lock().term.loaded(self.clock.now(), loaded);
         coordinator.follow_topics(&moves, &gone);
-        self.reservations.doubt_all();
+        self.reservations.mark_all_stale();
     }
 }
 
@@ -324,11 +324,11 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn lock(&self) -> MutexGuard<'_, State<M>> {
         // A panic under this lock may leave the state machine half updated. But then the
         // partition's lock is poisoned too, and the coordinator ends.
-        self.lock_with(Patience::Endless).expect("the wait has no limit")
+        self.lock_with(LockTimeout::Endless).expect("the wait has no limit")
     }
 
-    fn lock_with(&self, patience: Patience) -> Option<MutexGuard<'_, State<M>>> {
-        self.hosted.monitor().lock(&self.state, patience)
+    fn lock_with(&self, max_wait: LockTimeout) -> Option<MutexGuard<'_, State<M>>> {
+        self.hosted.monitor().lock(&self.state, max_wait)
     }
 
     /// Adds both notifications to the inbox at once, because the deletion alone would drop the offsets that are to move.
@@ -353,7 +353,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         has_headroom: impl FnOnce(&M, &M::Input) -> bool,
     ) {
         let is_hung = self.hosted.monitor().is_hung();
-        let state = match self.lock_with(Patience::UntilHung).filter(|_| !is_hung) {
+        let state = match self.lock_with(LockTimeout::UntilHung).filter(|_| !is_hung) {
             Some(state) => {
                 let fits = state.term.machine().is_none_or(|machine| has_headroom(machine, &input));
                 fits.then_some(state).ok_or(NO_HEADROOM)
@@ -385,12 +385,12 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         &self,
         inspect: impl FnOnce(&CoordinatorTerm<M>) -> Option<R>,
     ) -> Option<R> {
-        inspect(&self.lock_with(Patience::Brief)?.term)
+        inspect(&self.lock_with(LockTimeout::Brief)?.term)
     }
 
     /// Returns the ids whose footprints may have changed. A coordinator that is stuck keeps them for the next call.
     pub(super) fn take_resized(&self) -> Vec<Arc<str>> {
-        let state = self.lock_with(Patience::Brief);
+        let state = self.lock_with(LockTimeout::Brief);
         state.map(|mut state| state.term.take_resized()).unwrap_or_default()
     }
 
@@ -402,14 +402,14 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     }
 
     fn is_available(&self) -> bool {
-        let Some(state) = self.lock_with(Patience::Brief) else { return false };
+        let Some(state) = self.lock_with(LockTimeout::Brief) else { return false };
         let Ok(partition) = self.hosted.lock_briefly() else { return false };
         !partition.has_lost_lease(&self.lease.current()) && state.term.is_available(&partition)
     }
 
     fn give_up(&self) {
         self.is_unloaded.store(true, Ordering::Release);
-        if let Some(mut state) = self.lock_with(Patience::Brief) {
+        if let Some(mut state) = self.lock_with(LockTimeout::Brief) {
             let mut outputs = Vec::new();
             state.term.resign(&mut outputs);
             self.send(&mut state, outputs);

@@ -38,7 +38,7 @@ pub(super) struct Reservations {
     /// The ids whose reservations are estimates.
     unsettled: Mutex<BTreeSet<Arc<str>>>,
     /// True if any reservation may be wrong.
-    is_doubted: AtomicBool,
+    is_stale: AtomicBool,
 }
 
 impl Reservations {
@@ -47,13 +47,13 @@ impl Reservations {
             stored,
             by_id: Mutex::default(),
             unsettled: Mutex::default(),
-            is_doubted: AtomicBool::new(false),
+            is_stale: AtomicBool::new(false),
         }
     }
 
     /// Has all ids measured again. A machine that was dropped or replaced no longer reports its changes.
-    pub(super) fn doubt_all(&self) {
-        self.is_doubted.store(true, Ordering::Release);
+    pub(super) fn mark_all_stale(&self) {
+        self.is_stale.store(true, Ordering::Release);
     }
 
     /// Charges the ids that a coordinator has loaded, unless a tenant still pays for them.
@@ -124,7 +124,7 @@ impl Reservations {
         coordinators: &CoordinatorMap<M>,
     ) -> BTreeSet<Arc<str>> {
         let mut ids = std::mem::take(&mut *self.unsettled.lock());
-        if self.is_doubted.swap(false, Ordering::AcqRel) {
+        if self.is_stale.swap(false, Ordering::AcqRel) {
             ids.extend(self.by_id.lock().keys().cloned());
         }
         let all = coordinators.all();
@@ -147,8 +147,8 @@ impl Reservations {
 pub(super) async fn run(broker: Arc<Broker>) {
     let all = &broker.coordinators;
     // After a panic, the ids that were being measured are forgotten.
-    all.groups.reservations.doubt_all();
-    all.transactions.reservations.doubt_all();
+    all.groups.reservations.mark_all_stale();
+    all.transactions.reservations.mark_all_stale();
     loop {
         sleep(SETTLE_INTERVAL).await;
         all.groups.reservations.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use engine::metadata::Image;
-use engine::partition::Doubt;
+use engine::partition::UnverifiedReason;
 use engine::reconcile::{LocalPartition, LocalTopic, Origin, Role};
 use protocol::ids::{LeaderEpoch, Offset, TopicId, TopicName, TopicPartition};
 use storage::dir::Retire;
@@ -15,7 +15,7 @@ use tracing::error;
 
 use super::disk_tasks::{self, DiskTask, Finished};
 use super::reconciler::Reconciler;
-use super::restoration::doubt_about;
+use super::restoration::why_unverified;
 use crate::logs::Partitions;
 use crate::logs::damage::conditions::PendingFolder;
 use crate::logs::dirs::LogDirId;
@@ -182,11 +182,11 @@ impl Reconciler {
             }
             let config = self.broker.partitions.resolve_topic(image, &id.topic);
             log.set_config(log_config(&config, &id, image));
-            let doubt = restored.as_ref().map(|_| doubt_about(&log));
+            let unverified_reason = restored.as_ref().map(|_| why_unverified(&log));
             let partition = Partition::new(id, topic_id, log);
             let partition = partition
                 .with_high_watermark(restored.map_or(Offset::ZERO, |log| log.high_watermark));
-            created.push(self.host(image, partition, log_dir, doubt));
+            created.push(self.host(image, partition, log_dir, unverified_reason));
         }
         self.add_to_registry(image, &created);
     }
@@ -208,8 +208,8 @@ impl Reconciler {
             });
         }
         unopened().for_each(|hosted| dirs.forget_unopened(&hosted.id));
-        if hosted.iter().any(|hosted| hosted.doubt().is_some()) {
-            events.doubt_began.notify_one();
+        if hosted.iter().any(|hosted| hosted.unverified_reason().is_some()) {
+            events.verification_began.notify_one();
         }
     }
 
@@ -236,7 +236,7 @@ impl Reconciler {
         image: &Image,
         partition: Partition,
         log_dir: LogDirId,
-        doubt: Option<Doubt>,
+        unverified_reason: Option<UnverifiedReason>,
     ) -> Arc<HostedPartition> {
         let (id, topic_id) = (partition.id().clone(), partition.topic_id());
         self.folders.unlisted.insert(id.clone());
@@ -247,8 +247,10 @@ impl Reconciler {
         let hosted = partitions.host(partition, log_dir);
         // A log that is missing at a start may have been mistaken for a deleted topic's, because its topic id was damaged.
         let is_starting = !image.brokers().is_active(self.broker.node_id);
-        if let Some(doubt) = doubt.or(is_starting.then_some(Doubt::Crash)) {
-            partitions.set_doubt(&hosted, Some(doubt));
+        if let Some(unverified_reason) =
+            unverified_reason.or(is_starting.then_some(UnverifiedReason::Crash))
+        {
+            partitions.set_unverified_reason(&hosted, Some(unverified_reason));
         }
         hosted
     }

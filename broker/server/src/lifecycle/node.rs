@@ -195,7 +195,7 @@ impl Node {
         if let Some(registration) = &registration {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }
-        replication::Comparer::new(broker).resolve_alone().await;
+        replication::ReplicaVerifier::new(broker).resolve_alone().await;
         probe::start_watchdog(&broker.partitions, &tasks)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
         tasks.vital("the metadata reconciler", reconciler.run());

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::metadata::Image;
-use engine::partition::Doubt;
+use engine::partition::UnverifiedReason;
 use engine::reconcile::{LocalPartition, Origin, Role};
 use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
 use storage::dir::Retire;
@@ -12,7 +12,7 @@ use storage::log::Log;
 use tracing::{error, warn};
 
 use super::reconciler::Reconciler;
-use super::restoration::doubt_about;
+use super::restoration::why_unverified;
 use crate::Broker;
 use crate::logs::dirs::FoundLog;
 use crate::logs::hosted::Partition;
@@ -112,14 +112,14 @@ impl Reconciler {
             }
             let dirs = &self.broker.partitions.dirs;
             let was_closed = dirs[log_dir].store.last_shutdown().is_clean();
-            let doubt = match was_closed && log.suspect_from().is_none() {
-                true => dirs[log_dir].are_starts_damaged().then_some(Doubt::Crash),
-                false => Some(doubt_about(&log)),
+            let unverified_reason = match was_closed && log.suspect_from().is_none() {
+                true => dirs[log_dir].are_starts_damaged().then_some(UnverifiedReason::Crash),
+                false => Some(why_unverified(&log)),
             };
             let opened = Partition::new(partition, topic_id, log);
             let opened = opened.with_high_watermark(high_watermark);
             let opened = self.broker.partitions.host(opened, log_dir);
-            self.broker.partitions.set_doubt(&opened, doubt);
+            self.broker.partitions.set_unverified_reason(&opened, unverified_reason);
             hosted.push(opened);
         }
         self.add_to_registry(image, &hosted);

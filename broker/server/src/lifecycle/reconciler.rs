@@ -105,7 +105,7 @@ impl Reconciler {
                 biased;
                 _ = retry.tick(), if had_failures => Cause::Review,
                 Some(finished) = self.folders.running.join_next() => Cause::Progress(finished?),
-                () = broker.partitions.events.doubt_ended.notified() => Cause::Progress(Vec::new()),
+                () = broker.partitions.events.verification_ended.notified() => Cause::Progress(Vec::new()),
                 changed = images.changed() => match changed {
                     Ok(()) => Cause::Progress(Vec::new()),
                     Err(_) => return Ok(()),
@@ -279,7 +279,7 @@ impl Reconciler {
         let mut held = lock(&hosted)?;
         let now = self.broker.platform.clock.instant();
         if held.leader().is_err() {
-            if hosted.doubt().is_some() {
+            if hosted.unverified_reason().is_some() {
                 // The controller had no report that it was unverified.
                 held.go_offline(ErrorCode::LeaderNotAvailable);
                 self.broker.partitions.events.conditions_changed.notify_one();

@@ -25,7 +25,7 @@ impl Reconciler {
         self.broker.shares.review_all();
         let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
         let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
-        if may_hasten_chores(&old, &new)
+        if may_hasten_maintenance(&old, &new)
             || differs_beyond_retention(&before, self.broker.settings().broker())
         {
             self.broker.partitions.review_all();
@@ -65,7 +65,7 @@ impl Reconciler {
             let own = (!values.is_empty()).then(|| Arc::clone(&config));
             let previous = Arc::clone(&topic.config());
             self.broker.partitions.registry.configure(&topic, own);
-            if may_hasten_chores(&previous, &config) {
+            if may_hasten_maintenance(&previous, &config) {
                 topic.partitions.iter().flatten().for_each(|hosted| hosted.review());
             }
             if may_delete_more(&previous, &config) || is_just_undeleted(image, name) {
@@ -104,7 +104,7 @@ impl Reconciler {
 }
 
 /// Returns whether a periodic task may be due earlier under the `new` configuration. Only a longer retention is known to be harmless.
-fn may_hasten_chores(old: &TopicConfig, new: &TopicConfig) -> bool {
+fn may_hasten_maintenance(old: &TopicConfig, new: &TopicConfig) -> bool {
     let mut rest = new.clone();
     (rest.retention_ms, rest.retention_bytes) = (old.retention_ms, old.retention_bytes);
     rest != *old || may_delete_more(old, new)

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use engine::controller::ReplicasLost;
 use engine::metadata::Image;
-use engine::partition::Doubt;
+use engine::partition::UnverifiedReason;
 use platform::watch;
 use protocol::ids::{TopicId, TopicPartition};
 use storage::dir::Retire;
@@ -112,11 +112,11 @@ impl Reconciler {
 }
 
 /// Returns the reason to verify a log that may have been damaged while no process had it open.
-pub(super) fn doubt_about(log: &Log) -> Doubt {
+pub(super) fn why_unverified(log: &Log) -> UnverifiedReason {
     match log.suspect_from() {
-        Some(_) => Doubt::Damage,
-        None if log.config().write_caching => Doubt::Unsynced,
-        None => Doubt::Crash,
+        Some(_) => UnverifiedReason::Damage,
+        None if log.config().write_caching => UnverifiedReason::Unsynced,
+        None => UnverifiedReason::Crash,
     }
 }
 

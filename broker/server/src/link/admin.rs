@@ -33,13 +33,13 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     })?;
     let survey = Box::pin(Survey::take(broker, &source)).await.map_err(invalid)?;
     let state = broker.image().links().state(&source.spec.name);
-    let mut obstacles = survey.obstacles(broker, &source);
+    let mut failed_preconditions = survey.failed_preconditions(broker, &source);
     // After the switch, this cluster decides who has access.
-    obstacles.retain(|it| {
+    failed_preconditions.retain(|it| {
         Command::Define.needs(it.check) && (it.check != Check::Access || state.is_copy())
     });
-    if let Some(obstacle) = obstacles.first() {
-        return Err(ApiError::new(ErrorCode::PolicyViolation, obstacle.to_string()));
+    if let Some(failed_precondition) = failed_preconditions.first() {
+        return Err(ApiError::new(ErrorCode::PolicyViolation, failed_precondition.to_string()));
     }
     let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };

@@ -11,7 +11,7 @@
 //!
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
 //! `admin` handles the requests of operators, and `change` switches or finishes a link once
-//! `compare` has found no obstacle. See docs/decisions/links.md.
+//! `compare` has found no failed precondition. See docs/decisions/links.md.
 
 pub(crate) mod access;
 pub(crate) mod admin;

@@ -61,11 +61,16 @@ async fn round(
         problems = Box::pin(security.copy(broker, source, &survey.security)).await?;
         problems.extend(Box::pin(topics.copy(broker, source, &survey)).await?);
     }
-    let mut obstacles = survey.obstacles(broker, source);
+    let mut failed_preconditions = survey.failed_preconditions(broker, source);
     if state() == LinkState::Switched {
         let late = Box::pin(compare::logs::late_records(broker, source, &survey.view)).await;
-        obstacles.extend(late.map_err(|error| format!("cannot compare the logs: {error}"))?);
+        failed_preconditions
+            .extend(late.map_err(|error| format!("cannot compare the logs: {error}"))?);
     }
-    problems.extend(obstacles.iter().filter_map(|obstacle| obstacle.as_problem(state())));
+    problems.extend(
+        failed_preconditions
+            .iter()
+            .filter_map(|failed_precondition| failed_precondition.as_problem(state())),
+    );
     Ok(problems)
 }

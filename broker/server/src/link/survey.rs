@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::cluster::{ClusterView, TopicSelection};
 use engine::controller::{SourceTopic, linked_topics};
-use engine::link::{Check, Obstacle};
+use engine::link::{Check, FailedPrecondition};
 use engine::metadata::Image;
 
 use super::change::fence;
@@ -48,13 +48,18 @@ impl Survey {
     }
 
     /// Returns the differences between the source and this cluster.
-    pub(super) fn obstacles(&self, broker: &Broker, source: &LinkSource) -> Vec<Obstacle> {
+    pub(super) fn failed_preconditions(
+        &self,
+        broker: &Broker,
+        source: &LinkSource,
+    ) -> Vec<FailedPrecondition> {
         let (image, link) = (broker.image(), source.spec.name.as_str());
         let unenforced = self.security.authorizer.why_unenforced(&broker.config());
-        let unenforced = unenforced.map(|why| Obstacle::new(Check::Access, why, WIDER_ACCESS));
+        let unenforced =
+            unenforced.map(|why| FailedPrecondition::new(Check::Access, why, WIDER_ACCESS));
         let names = self.topics.iter().map(|topic| topic.name.as_str());
         let grants = self.security.local_grants(broker, source, &names);
-        let grants = Obstacle::of(
+        let grants = FailedPrecondition::of(
             Check::Access,
             "this cluster allows what the source does not",
             grants.iter().map(ToString::to_string),
@@ -69,7 +74,7 @@ impl Survey {
     }
 
     /// Finds the topics that an interrupted switch has left fenced.
-    fn stale_fence(&self, link: &str, image: &Image) -> Option<Obstacle> {
+    fn stale_fence(&self, link: &str, image: &Image) -> Option<FailedPrecondition> {
         let mut fenced = Vec::new();
         for (topic, linked) in linked_topics(link, image) {
             if linked.state.is_copy() && self.security.fenced.contains(topic.name.as_str()) {
@@ -77,10 +82,10 @@ impl Survey {
             }
         }
         let problem = "the fence of an unfinished switch denies writes at the source";
-        Obstacle::of(Check::Switched, problem, fenced, fence::REMOVAL)
+        FailedPrecondition::of(Check::Switched, problem, fenced, fence::REMOVAL)
     }
 
-    fn of_topics(&self, link: &str, image: &Image) -> [Option<Obstacle>; 4] {
+    fn of_topics(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 4] {
         let mut ours: BTreeMap<_, _> = linked_topics(link, image)
             .map(|(topic, linked)| (&topic.name, (topic, linked)))
             .collect();
@@ -106,15 +111,25 @@ impl Survey {
             is_copied && !self.view.topics.contains_key(*name)
         });
         [
-            Obstacle::of(Check::Topics, "topics of the source have no copy", missing, NOT_COPIED),
-            Obstacle::of(
+            FailedPrecondition::of(
+                Check::Topics,
+                "topics of the source have no copy",
+                missing,
+                NOT_COPIED,
+            ),
+            FailedPrecondition::of(
                 Check::Topics,
                 "topics of the source are not copied, because other topics here have their names",
                 taken,
                 "Delete the topics here, or exclude them from the link.",
             ),
-            Obstacle::of(Check::Topics, "topics have changed at the source", changed, CHANGED),
-            Obstacle::of(
+            FailedPrecondition::of(
+                Check::Topics,
+                "topics have changed at the source",
+                changed,
+                CHANGED,
+            ),
+            FailedPrecondition::of(
                 Check::Topics,
                 "the source does not list topics",
                 ours.keys().map(ToString::to_string),
@@ -123,7 +138,7 @@ impl Survey {
         ]
     }
 
-    fn of_settings(&self, link: &str, image: &Image) -> [Option<Obstacle>; 2] {
+    fn of_settings(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 2] {
         let is_running = |topic: &&SourceTopic| {
             let linked = image.topic(&topic.name).and_then(|here| image.links().topic(here.id));
             linked.is_some_and(|linked| *linked.link == *link && linked.stopped.is_none())
@@ -133,8 +148,8 @@ impl Survey {
         let remedy = "Wait until the link has copied them.";
         let items = self.security.differing_items(link, image);
         [
-            Obstacle::of(Check::Settings, "settings differ", settings, remedy),
-            Obstacle::of(
+            FailedPrecondition::of(Check::Settings, "settings differ", settings, remedy),
+            FailedPrecondition::of(
                 Check::Settings,
                 "ACLs or quotas differ",
                 items.map(|it| it.to_string()),
@@ -144,11 +159,11 @@ impl Survey {
     }
 }
 
-/// Returns the obstacle that the stopped topics of a link are, if it has any.
-pub(super) fn stopped(link: &str, image: &Image) -> Option<Obstacle> {
+/// Returns the failed precondition that the stopped topics of a link are, if it has any.
+pub(super) fn stopped(link: &str, image: &Image) -> Option<FailedPrecondition> {
     let topics = linked_topics(link, image).filter_map(|(topic, linked)| {
         Some(format!("{} ({})", topic.name, linked.stopped.as_ref()?))
     });
     let remedy = "Remove the cause, or delete these copies.";
-    Obstacle::of(Check::Topics, "copies have stopped", topics, remedy)
+    FailedPrecondition::of(Check::Topics, "copies have stopped", topics, remedy)
 }

@@ -18,7 +18,7 @@ const CLOSERS: usize = 16;
 
 /// Closes a log. Returns whether the next start may trust it.
 fn close(hosted: &Arc<HostedPartition>) -> bool {
-    let is_trusted = hosted.doubt().is_none();
+    let is_trusted = hosted.unverified_reason().is_none();
     let Ok(mut partition) = hosted.lock_blocking() else { return false };
     let closed = partition.close();
     if let Err(error) = &closed {
@@ -35,7 +35,7 @@ impl Partitions {
             !workers.each(&self.registry.partitions(), CLOSERS, close).contains(&false);
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
-            all_closed &= hosted.doubt().is_none()
+            all_closed &= hosted.unverified_reason().is_none()
                 && hosted.close_retired().is_some_and(|(_, closure)| closure == Closure::Clean);
         }
         for log_dir in self.dirs.ids() {

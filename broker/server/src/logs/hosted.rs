@@ -7,16 +7,16 @@ use std::task::Waker;
 use std::thread::panicking;
 
 use engine::coordinator::DiskWatch;
-use engine::partition::{self, Doubt};
+use engine::partition::{self, UnverifiedReason};
 use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex, TopicId, TopicPartition};
 
-use super::agenda::{Agendas, Chore, Enrolment};
 use super::by_dir::ByDir;
-use super::damage::read_checks::Scrutiny;
+use super::damage::read_checks::ReadVerification;
 use super::dirs::LogDirId;
-use super::dirs::monitor::{DiskMonitor, Monitors, Patience};
+use super::dirs::monitor::{DiskMonitor, LockTimeout, Monitors};
+use super::dirty_set::{DirtySets, MaintenanceTask, Membership};
 use super::producer_reservations::ProducerReservations;
 pub use super::registry::{HostedTopic, Registry, Topics};
 use super::remote::upload::UploadProgress;
@@ -56,8 +56,8 @@ pub struct HostedPartition {
     retired: AtomicBool,
     /// True if a thread has panicked under its lock, and may have left it half changed.
     poisoned: AtomicBool,
-    pub(super) doubt: Mutex<Option<Doubt>>,
-    pub(crate) scrutiny: Mutex<Scrutiny>,
+    pub(super) unverified_reason: Mutex<Option<UnverifiedReason>>,
+    pub(crate) verification: Mutex<ReadVerification>,
     pub(crate) producer_reservations: Mutex<ProducerReservations>,
     pub(super) oversized: Oversized,
     /// True if the cleaner has warned that its history prevents its compaction.
@@ -65,14 +65,14 @@ pub struct HostedPartition {
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
     pub(super) probed: Mutex<(Offset, Offset)>,
-    pub(super) enrolment: Enrolment,
+    pub(super) membership: Membership,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
     /// True if it is on the list for the next checkpoint of its log dir. It changes only under the partition's lock.
     awaits_checkpoint: AtomicBool,
 }
 
-/// A locked partition. Dropping it reports the changes: to the subscribers, the agenda and the checkpoints.
+/// A locked partition. Dropping it reports the changes: to the subscribers, the dirty set and the checkpoints.
 #[derive(Debug)]
 pub struct PartitionGuard<'a> {
     partition: MutexGuard<'a, Partition>,
@@ -100,7 +100,7 @@ pub(crate) enum Closure {
 enum Access {
     Read,
     /// A periodic task has borrowed the partition mutably.
-    Chore,
+    MaintenanceTask,
     /// Other code has borrowed it mutably.
     Write,
 }
@@ -113,9 +113,9 @@ impl PartitionGuard<'_> {
     }
 
     /// Returns the partition for a periodic task, whose visit must not cause the next one. Only the
-    /// agenda misses its changes, so the task calls [`HostedPartition::note_change`] itself.
+    /// dirty set misses its changes, so the task calls [`HostedPartition::note_change`] itself.
     pub(super) fn unnoticed(&mut self) -> &mut Partition {
-        self.access = self.access.max(Access::Chore);
+        self.access = self.access.max(Access::MaintenanceTask);
         &mut self.partition
     }
 }
@@ -149,7 +149,7 @@ impl Drop for PartitionGuard<'_> {
         if self.access == Access::Write {
             self.hosted.note_change();
         } else if self.partition.log().is_warm() {
-            self.hosted.note_for(Chore::Cooling);
+            self.hosted.note_for(MaintenanceTask::IdleEviction);
         }
         // A log start offset stays due until a checkpoint has succeeded.
         let is_due = self.partition.checkpointed_offsets() != self.checkpointed
@@ -179,7 +179,7 @@ impl HostedPartition {
         metrics: Arc<TopicMetrics>,
         monitors: Monitors,
         by_dir: &Arc<ByDir>,
-        agendas: &Arc<Agendas>,
+        dirty_sets: &Arc<DirtySets>,
     ) -> Arc<Self> {
         let hosted = Arc::new_cyclic(|hosted| Self {
             id: partition.id().clone(),
@@ -195,14 +195,14 @@ impl HostedPartition {
             syncing: Arc::default(),
             retired: AtomicBool::new(false),
             poisoned: AtomicBool::new(false),
-            doubt: Mutex::default(),
-            scrutiny: Mutex::default(),
+            unverified_reason: Mutex::default(),
+            verification: Mutex::default(),
             producer_reservations: Mutex::default(),
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
             probed: Mutex::default(),
             has_history_warning: AtomicBool::new(false),
-            enrolment: agendas.enrol(hosted),
+            membership: dirty_sets.register(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),
             awaits_checkpoint: AtomicBool::new(false),
@@ -216,7 +216,7 @@ impl HostedPartition {
     /// Puts the partition on the list for the next checkpoint of its log dir.
     fn await_checkpoint(&self) {
         self.awaits_checkpoint.store(true, Ordering::Relaxed);
-        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.enrolment.hosted));
+        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.membership.hosted));
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -255,26 +255,26 @@ impl HostedPartition {
     ///
     /// Fails if the partition is retired, if a thread has panicked under the lock, or if a write to a hung disk holds it.
     pub fn lock(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
-        self.lock_with(Patience::UntilHung)
+        self.lock_with(LockTimeout::UntilHung)
     }
 
     /// Like [`Self::lock`], but waits for a stuck disk for at most a second. For work that concerns other log dirs too.
     pub fn lock_briefly(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
-        self.lock_with(Patience::Brief)
+        self.lock_with(LockTimeout::Brief)
     }
 
     /// Like [`Self::lock`], but waits even for a hung disk. For work that concerns only this log dir, and must not be skipped.
     pub(crate) fn lock_blocking(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
-        self.lock_with(Patience::Endless)
+        self.lock_with(LockTimeout::Endless)
     }
 
     /// Like [`Self::lock`], but waits only as long as an append may take. For work that would hold up all other partitions.
     pub(crate) fn try_lock(&self) -> Option<PartitionGuard<'_>> {
-        self.lock_with(Patience::None).ok()
+        self.lock_with(LockTimeout::None).ok()
     }
 
-    fn lock_with(&self, patience: Patience) -> Result<PartitionGuard<'_>, ErrorCode> {
-        match self.monitor().lock(&self.partition, patience) {
+    fn lock_with(&self, max_wait: LockTimeout) -> Result<PartitionGuard<'_>, ErrorCode> {
+        match self.monitor().lock(&self.partition, max_wait) {
             _ if self.is_retired() => Err(ErrorCode::UnknownTopicOrPartition),
             Some(partition) if !self.is_poisoned() => Ok(PartitionGuard {
                 checkpointed: partition.checkpointed_offsets(),
@@ -297,8 +297,8 @@ impl HostedPartition {
     }
 
     /// Returns the reason why this replica must not begin to lead yet.
-    pub(crate) fn doubt(&self) -> Option<Doubt> {
-        *self.doubt.lock()
+    pub(crate) fn unverified_reason(&self) -> Option<UnverifiedReason> {
+        *self.unverified_reason.lock()
     }
 
     pub(crate) fn is_poisoned(&self) -> bool {
@@ -316,18 +316,18 @@ impl HostedPartition {
             counts[self.log_dir().index()] -= 1;
         }
         drop(counts);
-        self.release_waiters(Patience::Brief);
+        self.release_waiters(LockTimeout::Brief);
         *self.producer_reservations.lock() = ProducerReservations::default();
     }
 
     /// Waits until no thread holds the lock of the retired partition.
     pub(crate) fn finish_retirement(&self) {
-        self.release_waiters(Patience::Endless);
+        self.release_waiters(LockTimeout::Endless);
     }
 
     /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and the state of its files.
     pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, Closure)> {
-        let partition = self.monitor().lock(&self.partition, Patience::Endless);
+        let partition = self.monitor().lock(&self.partition, LockTimeout::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
         let closure = match partition.close() {
             _ if partition.log().suspect_from().is_some() => Closure::Incomplete,
@@ -340,12 +340,12 @@ impl HostedPartition {
 
     /// Returns the size of a retired partition's batches, or `None` if it stays locked. Blocks.
     pub(crate) fn retired_bytes(&self) -> Option<u64> {
-        let partition = self.monitor().lock(&self.partition, Patience::Brief)?;
+        let partition = self.monitor().lock(&self.partition, LockTimeout::Brief)?;
         Some(partition.log().size_bytes())
     }
 
-    fn release_waiters(&self, patience: Patience) {
-        let partition = self.monitor().lock(&self.partition, patience);
+    fn release_waiters(&self, max_wait: LockTimeout) {
+        let partition = self.monitor().lock(&self.partition, max_wait);
         if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
         }
@@ -445,14 +445,14 @@ pub(crate) mod tests {
     pub(crate) fn host(partition: Partition) -> Arc<HostedPartition> {
         let metrics = Metrics::default().topics.of(&partition.id().topic);
         let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
-        let (by_dir, agendas) = (ByDir::new(1), Agendas::new(1, false));
+        let (by_dir, dirty_sets) = (ByDir::new(1), DirtySets::new(1, false));
         HostedPartition::new(
             partition,
             LogDirId(0),
             metrics,
             Arc::new([monitor]),
             &by_dir,
-            &agendas,
+            &dirty_sets,
         )
     }
 

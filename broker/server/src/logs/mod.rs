@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`hosted`] | one partition with its lock, and the registry in which requests find it |
 //! | [`dirs`] | the log dirs: their checkpoints, free space and health, and the moves between them |
-//! | `agenda` | the partitions that each periodic task must visit |
+//! | `dirty_set` | the partitions that each periodic task must visit |
 //! | `sync` | making appends durable |
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
 //! | `remote` | the part of the logs that is in an object store: uploads, reads, and the incremental segments of backups |
@@ -12,15 +12,16 @@
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
 
-mod agenda;
 mod by_dir;
 mod checkpoints;
 pub(crate) mod damage;
 pub(crate) mod descriptors;
 pub mod dirs;
+mod dirty_set;
 pub(crate) mod following;
 pub mod hosted;
 mod lookup;
+mod maintenance;
 pub mod notices;
 mod producer_eviction;
 pub(crate) mod producer_reservations;
@@ -37,7 +38,6 @@ mod ticks;
 pub(crate) mod topic;
 mod traffic;
 mod truncation;
-mod upkeep;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -57,12 +57,12 @@ use storage::log::Lost;
 use tokio::sync::Notify;
 use tokio::task::JoinError;
 
-use self::agenda::Agendas;
 use self::by_dir::ByDir;
 use self::damage::conditions::PendingFolder;
 use self::damage::read_checks::ReadChecks;
 use self::dirs::moves::Moves;
 use self::dirs::{LogDirId, LogDirs};
+use self::dirty_set::DirtySets;
 use self::following::Following;
 use self::hosted::{HostedPartition, Key, Partition, PartitionGuard, Registry};
 use self::notices::Notices;
@@ -85,7 +85,7 @@ pub struct Partitions {
     pub(crate) registry: Registry,
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
-    agendas: Arc<Agendas>,
+    dirty_sets: Arc<DirtySets>,
     ticks: Ticks,
     expendable: Mutex<Expendable>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
@@ -126,8 +126,8 @@ pub(crate) struct Services {
 pub(crate) struct Events {
     /// The controller should hear of a replica's condition before the next regular report.
     pub(crate) conditions_changed: Notify,
-    pub(crate) doubt_began: Notify,
-    pub(crate) doubt_ended: Notify,
+    pub(crate) verification_began: Notify,
+    pub(crate) verification_ended: Notify,
     /// The replicas whose verification has ended since the last pass of the reconciler.
     pub(crate) trusted: Mutex<Vec<TopicPartition>>,
     /// A partition has joined the `undeleted` ones.
@@ -141,13 +141,13 @@ impl Partitions {
     pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
         let queues = dirs.iter().map(|dir| Arc::clone(&dir.syncs)).collect();
         let defaults = services.settings.load().topic(&ConfigValues::new());
-        let agendas = Agendas::new(dirs.len(), services.platform.store.is_some());
+        let dirty_sets = DirtySets::new(dirs.len(), services.platform.store.is_some());
         Self {
             remote: Remote::new(&services),
             services,
             registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
-            agendas,
+            dirty_sets,
             proposals: Proposals::default(),
             ticks: Ticks::default(),
             expendable: Mutex::default(),
@@ -169,11 +169,13 @@ impl Partitions {
     /// Starts the tasks, once the logs are open. Only [the flushers](sync::flushers::start) are needed before that.
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks, stored: &StoredBytes) {
         for log_dir in self.dirs.ids() {
-            tasks.restarted("the upkeep of a log dir", self, move |it| upkeep::run(it, log_dir));
+            tasks.restarted("the maintenance of a log dir", self, move |it| {
+                maintenance::run(it, log_dir)
+            });
             tasks.restarted("the probe of a disk", self, move |it| dirs::probe::run(it, log_dir));
         }
         tasks.restarted("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
-        tasks.restarted("the reviews of partitions", self, agenda::run_reviews);
+        tasks.restarted("the reviews of partitions", self, dirty_set::run_reviews);
         tasks.restarted("the eviction of producers", self, producer_eviction::run);
         tasks.restarted("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
@@ -257,7 +259,7 @@ impl Partitions {
     pub(crate) fn host(&self, partition: Partition, log_dir: LogDirId) -> Arc<HostedPartition> {
         let metrics = self.services.metrics.of_topic(&partition.id().topic);
         let monitors = self.dirs.monitors();
-        HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.agendas)
+        HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.dirty_sets)
     }
 
     /// Lets retention run within a second, because records or settings have changed what it may delete.

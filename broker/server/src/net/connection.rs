@@ -13,7 +13,7 @@
 //! - A large request that arrives too slowly ([`Arrival`]) closes its connection if another tenant waits for headroom.
 //! - A response that may be far larger than its request is kept only if the tenant has headroom for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
-//! - A response that is unsent after [`REVIEW_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
+//! - A response that is unsent after [`CHECK_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
 //!   If it is large, has no permit, and its tenant's other responses had taken all headroom before, the connection is closed instead.
 //! - A connection beyond a limit on connections serves only the admin commands of `sapwood`.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share session holds locks. A connection
@@ -21,7 +21,7 @@
 //!   holds memory beyond its tenant's headroom.
 
 mod buffer;
-mod review;
+mod periodic_check;
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -66,7 +66,7 @@ const SMALL_REQUEST: usize = 4 << 10;
 const BUFFER_SHARE_MIN: usize = 16;
 
 /// The interval at which a connection that holds responses or a reservation is checked.
-const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
 /// thread for a tenth of a second.
@@ -89,8 +89,8 @@ pub(crate) struct Connection<S> {
     /// A complete request that waits for headroom, and its cost.
     delayed: Option<(Bytes, usize)>,
     query: Query,
-    /// The time of the next review, while the connection holds responses or a reservation.
-    review_at: Option<Instant>,
+    /// The time of the next periodic check, while the connection holds responses or a reservation.
+    check_at: Option<Instant>,
     /// The time at which this connection must yield to others.
     turn_ends: Instant,
     /// The responses to earlier requests, in their order.
@@ -140,7 +140,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             is_paused: false,
             delayed: None,
             query: Query::default(),
-            review_at: None,
+            check_at: None,
             turn_ends: now,
             in_flight: InFlight::default(),
             outbox: Outbox::default(),
@@ -182,7 +182,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         loop {
             if self.active_at > self.turn_ends {
                 cx.waker().wake_by_ref();
-                // A client that never stops sending must not escape the review.
+                // A client that never stops sending must not escape the periodic check.
                 return self.poll_timer(cx);
             }
             let is_full = !self.in_flight.is_empty() && self.collect_responses(cx);
@@ -495,22 +495,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Checks whether a deadline has passed. If not, sleeps until the next check.
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
-        self.plan_review();
+        self.plan_check();
         while self.timer.as_mut().poll(cx).is_ready() {
             let now = Instant::now();
             let is_unused = self.frames.buffered() == 0 && self.delayed.is_none();
             if self.kept_until.is_some_and(|until| until <= now) && is_unused {
                 self.release_buffer();
             }
-            if self.review_at.take_if(|at| *at <= now).is_some()
-                && let Err(closed) = self.review(now)
+            if self.check_at.take_if(|at| *at <= now).is_some()
+                && let Err(closed) = self.periodic_check(now)
             {
                 return Poll::Ready(closed);
             }
             match self.overdue(now) {
                 Ok(next_check) => {
                     let kept_until = self.kept_until.filter(|until| *until > now);
-                    let others = kept_until.into_iter().chain(self.review_at);
+                    let others = kept_until.into_iter().chain(self.check_at);
                     self.timer.as_mut().reset(others.fold(next_check, Instant::min));
                 }
                 Err(closed) => return Poll::Ready(closed),

@@ -15,7 +15,7 @@ use crate::telemetry::choices::MemoryCategory;
 pub(super) const ALLOWANCE: usize = 64 << 10;
 
 /// The allowance of a connection that has found no full one left, and for responses that are still
-/// unsent at a review.
+/// unsent at a periodic check.
 pub(super) const SMALL_ALLOWANCE: usize = 4 << 10;
 
 /// A fetch for a tenant without headroom stays below this size, unless its first batch is larger.
@@ -34,7 +34,7 @@ pub(super) struct ConnectionMemory {
     is_queued: bool,
     /// The time at which `requests` has last got the overcommit.
     overcommitted_at: Option<Instant>,
-    /// True from a review until the responses have been sent.
+    /// True from a periodic check until the responses have been sent.
     is_lingering: bool,
     /// True while the unsent responses exceed [`LARGE_RESPONSE`].
     is_large: bool,

@@ -3,12 +3,12 @@
 //! A record is stored as *archiving* before it is written, and as archived once the topic has acknowledged it. After a crash, the topic
 //! may therefore have it twice. Until then it counts as held, so a topic that stays unavailable stops the partition.
 //!
-//! No content is lost silently. A letter that is too large even when it is compressed waits among the [`Oversized`]. One whose record
+//! No content is lost silently. A dead letter that is too large even when it is compressed waits among the [`Oversized`]. One whose record
 //! cannot be had says so in a header.
 //!
-//! Each write is authorized for the [`Grantors`]. A denial is a failure like any other: the records wait.
+//! Each write is authorized for the [`DelegatingPrincipals`]. A denial is a failure like any other: the records wait.
 //!
-//! The tenant that pays for the share-partition also pays for its letters. It prepares one batch at a time, and a letter that waits for
+//! The tenant that pays for the share-partition also pays for its dead letters. It prepares one batch at a time, and a dead letter that waits for
 //! that turn holds no record.
 
 use std::future::poll_fn;
@@ -26,8 +26,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{timeout, timeout_at};
 use tracing::warn;
 
-use super::grantors::Grantors;
-use super::letter_batch::{Excess, Letter, LetterBatch, Terms, Unbuilt};
+use super::dead_letter_batch::{BuildError, DeadLetterBatch, DeadLetterRecord, Excess, SizeLimits};
+use super::delegating_principals::DelegatingPrincipals;
 use super::originals::Originals;
 use super::oversized::Oversized;
 use super::partition::SharePartition;
@@ -44,17 +44,17 @@ const BACKOFF_MAX: Duration = Duration::from_secs(30);
 const STORE_PAUSE: Duration = Duration::from_millis(100);
 /// The number of failures after which `errors.deadletterqueue.on.failure=drop` gives up.
 const FAILURES_MAX: u32 = 5;
-/// The maximum number of letters in one write.
+/// The maximum number of dead letters in one write.
 const RECORDS_MAX: usize = 1_000;
 const PRODUCE_VERSION: i16 = 9;
 const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 
 /// The result of a write that has not failed.
 enum Progress {
-    /// This number of the first letters is finished.
+    /// This number of the first dead letters is finished.
     Done(usize),
-    /// The first letter does not fit under these terms.
-    TooLarge(Excess, Terms),
+    /// The first dead letter does not fit under these terms.
+    TooLarge(Excess, SizeLimits),
 }
 
 /// Runs until it is dropped.
@@ -90,8 +90,8 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
         }
         let done = match Box::pin(write(broker, share, &letters, turn)).await {
             Ok(Progress::Done(count)) => count,
-            Ok(Progress::TooLarge(excess, terms)) => {
-                oversized.add(share, letters[0].0, (excess, terms));
+            Ok(Progress::TooLarge(excess, size_limits)) => {
+                oversized.add(share, letters[0].0, (excess, size_limits));
                 0
             }
             Err(why) => {
@@ -129,22 +129,25 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
     }
 }
 
-/// Returns the letters that are worth an attempt.
-fn pending(window: &Window, oversized: &Oversized) -> impl Iterator<Item = Letter> {
+/// Returns the dead letters that are worth an attempt.
+fn pending(window: &Window, oversized: &Oversized) -> impl Iterator<Item = DeadLetterRecord> {
     let of_range =
         |GivenUp { offsets, count, cause }| offsets.map(move |offset| (offset, count, cause));
-    window.dead_letters().flat_map(of_range).filter(|letter| !oversized.contains(letter.0))
+    window
+        .dead_letters()
+        .flat_map(of_range)
+        .filter(|dead_letter| !oversized.contains(dead_letter.0))
 }
 
 fn drops(broker: &Broker, share: &SharePartition) -> bool {
     broker.resolve_group(&broker.image(), &share.key.group).dead_letter_on_failure == "drop"
 }
 
-/// Writes the first letters.
+/// Writes the first dead letters.
 async fn write(
     broker: &Arc<Broker>,
     share: &Arc<SharePartition>,
-    letters: &[Letter],
+    letters: &[DeadLetterRecord],
     turn: OwnedSemaphorePermit,
 ) -> Result<Progress, String> {
     let image = broker.image();
@@ -159,20 +162,20 @@ async fn write(
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
         return Ok(Progress::Done(records));
     }
-    let grantors = Grantors::of(broker, &image, &share.key.group)?;
-    grantors.may_write(&name)?;
+    let delegating_principals = DelegatingPrincipals::of(broker, &image, &share.key.group)?;
+    delegating_principals.may_write(&name)?;
     if settings.copies_dead_letters {
-        grantors.may_copy(&share.hosted.id.topic)?;
+        delegating_principals.may_copy(&share.hosted.id.topic)?;
     }
-    let terms = prepare_topic(broker, &grantors, &settings, &name).await?;
-    let LetterBatch { bytes, count, missing } =
-        match prepare_batch(broker, share, letters, terms).await? {
+    let size_limits = prepare_topic(broker, &delegating_principals, &settings, &name).await?;
+    let DeadLetterBatch { bytes, count, missing } =
+        match prepare_batch(broker, share, letters, size_limits).await? {
             Some(Ok(batch)) => batch,
-            Some(Err(excess)) => return Ok(Progress::TooLarge(excess, terms)),
-            // Waiting for another tenant or for the store does not count as a failure, so it never drops a letter.
+            Some(Err(excess)) => return Ok(Progress::TooLarge(excess, size_limits)),
+            // Waiting for another tenant or for the store does not count as a failure, so it never drops a dead letter.
             None => return Ok(Progress::Done(0)),
         };
-    // A quota can delay the write. Without headroom, the tenant's other letters wait for it, so that such batches cannot add up.
+    // A quota can delay the write. Without headroom, the tenant's other dead letters wait for it, so that such batches cannot add up.
     let _turn = (share.memory_pool().headroom_for_records() == 0).then_some(turn);
     produce(broker, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
@@ -184,19 +187,19 @@ async fn write(
     Ok(Progress::Done(count))
 }
 
-/// Returns a batch with the first letters, or the excess of the first one. The batch is charged until it is dropped. Returns `None` if
+/// Returns a batch with the first dead letters, or the excess of the first one. The batch is charged until it is dropped. Returns `None` if
 /// the reservation has kept the overcommit from another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
-    letters: &[Letter],
-    terms: Terms,
-) -> Result<Option<Result<LetterBatch, Excess>>, String> {
+    letters: &[DeadLetterRecord],
+    size_limits: SizeLimits,
+) -> Result<Option<Result<DeadLetterBatch, Excess>>, String> {
     let memory_pool = share.memory_pool();
     let first = letters[0].0;
     let mut reserved = memory_pool.reserve(MemoryCategory::Requests, 0);
-    let originals = if terms.copies {
-        let offsets = letters.iter().map(|letter| letter.0).collect();
+    let originals = if size_limits.copies {
+        let offsets = letters.iter().map(|dead_letter| dead_letter.0).collect();
         let bytes = Originals::bytes_to_read(broker, share);
         poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
         let limit = OvercommitLimit::of(&reserved);
@@ -211,30 +214,31 @@ async fn prepare_batch(
     } else {
         Originals::NONE
     };
-    let letters = letters[..letters.partition_point(|letter| letter.0 < originals.end)].to_vec();
+    let letters =
+        letters[..letters.partition_point(|dead_letter| dead_letter.0 < originals.end)].to_vec();
     // The batch exists twice while it is compressed.
-    let needed = originals.bytes + 2 * originals.bytes.max(terms.shared_bytes_max());
+    let needed = originals.bytes + 2 * originals.bytes.max(size_limits.shared_bytes_max());
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
     let limit = OvercommitLimit::of(&reserved);
     let source = Arc::clone(share);
     let now = broker.date();
     let build = move || {
         let mut content_at = originals.into_contents();
-        let letters = letters.iter().map(|it| (*it, terms.copies.then(|| content_at(it.0))));
-        let batch = LetterBatch::build(&source, letters, &terms, now)?;
+        let letters = letters.iter().map(|it| (*it, size_limits.copies.then(|| content_at(it.0))));
+        let batch = DeadLetterBatch::build(&source, letters, &size_limits, now)?;
         // The reservation may be the broker's only overcommit, which must not wait for the topic. So it ends with this job.
         let reservation =
             reserved.memory_pool().reserve(MemoryCategory::Requests, batch.bytes.len());
-        Ok(LetterBatch { bytes: reservation.attach(batch.bytes), ..batch })
+        Ok(DeadLetterBatch { bytes: reservation.attach(batch.bytes), ..batch })
     };
     let job = Box::pin(broker.records.decompressions.run(memory_pool.tenant(), build));
     match limit.run(job).await {
         Some(Ok(batch)) => Ok(Some(Ok(batch))),
-        Some(Err(Unbuilt::TooLarge(excess))) if !terms.drops => Ok(Some(Err(excess))),
-        Some(Err(Unbuilt::TooLarge((bytes, (setting, limit))))) => {
+        Some(Err(BuildError::TooLarge(excess))) if !size_limits.drops => Ok(Some(Err(excess))),
+        Some(Err(BuildError::TooLarge((bytes, (setting, limit))))) => {
             Err(format!("a letter without content has {bytes} bytes, but {setting} is {limit}"))
         }
-        Some(Err(Unbuilt::Failed)) => Err(format!("offset {first} cannot be read")),
+        Some(Err(BuildError::Failed)) => Err(format!("offset {first} cannot be read")),
         None => Ok(None),
     }
 }
@@ -242,14 +246,14 @@ async fn prepare_batch(
 /// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is allowed.
 async fn prepare_topic(
     broker: &Broker,
-    grantors: &Grantors,
+    delegating_principals: &DelegatingPrincipals,
     settings: &GroupSettings,
     name: &TopicName,
-) -> Result<Terms, String> {
+) -> Result<SizeLimits, String> {
     if broker.image().topic(name).is_none()
         && broker.config().queues.dead_letter_auto_create_topics_enable
     {
-        grantors.may_create(name)?;
+        delegating_principals.may_create(name)?;
         let mut topic = broker.plain_topic(name);
         let configs = [
             ("errors.deadletterqueue.group.enable", "true"),
@@ -267,7 +271,7 @@ async fn prepare_topic(
         None if image.links().is_copy(topic.id) => {
             Err(format!("topic {name} is the copy of a link"))
         }
-        None => Ok(Terms::new(settings, &config)),
+        None => Ok(SizeLimits::new(settings, &config)),
     }
 }
 

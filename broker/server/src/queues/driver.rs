@@ -8,7 +8,7 @@ use protocol::messages::share_state::StateChange;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
-use super::hints::Lookout;
+use super::hints::BacklogWatcher;
 use super::partition::{SharePartition, State};
 use super::{dead_letters, loading};
 use crate::Broker;
@@ -20,7 +20,7 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory budget that is used up.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The interval at which a share-partition that is not loaded yet checks that a fetch still waits for it.
-const LOAD_PATIENCE: Duration = Duration::from_secs(15);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Closes its share-partition when it is dropped.
 struct Driver {
@@ -58,7 +58,7 @@ pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
 /// Returns once no fetch waits for a window that cannot be loaded, such as that of a group that does not exist. The next fetch tries again.
 async fn await_abandonment(share: &SharePartition) {
     loop {
-        sleep(LOAD_PATIENCE).await;
+        sleep(LOAD_TIMEOUT).await;
         match share.with(|state| state.window.is_none().then(|| state.is_awaited())) {
             Some(true) => {}
             Some(false) => return,
@@ -122,7 +122,7 @@ impl Driver {
         let mut changed = share.changed.subscribe();
         let mut review_at = Instant::now() + REVIEW_INTERVAL;
         let mut is_stale = true;
-        let mut lookout = Lookout::new(&self.broker, &share);
+        let mut backlog_watcher = BacklogWatcher::new(&self.broker, &share);
         loop {
             if is_stale && !self.follow_metadata() {
                 return;
@@ -131,14 +131,14 @@ impl Driver {
             if share.close_if_idle() {
                 return;
             }
-            lookout.look();
+            backlog_watcher.look();
             let rests = due_at.is_none() && share.with(|state| state.is_resting());
             let wake_at = due_at.map_or(review_at, |at| at.min(review_at));
             is_stale = tokio::select! {
                 biased;
                 () = share.outdated.notified() => true,
                 _ = changed.changed() => false,
-                () = lookout.wait() => false,
+                () = backlog_watcher.wait() => false,
                 () = sleep_until(wake_at), if !rests => false,
             };
             // A review that fell due during a rest follows the event that ends it.

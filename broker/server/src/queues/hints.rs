@@ -1,6 +1,6 @@
 //! Backlog hints: keep the members of a share group from waiting at one broker while another has records for them.
 //!
-//! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a share-partition's [`Lookout`] notes its group
+//! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a share-partition's [`BacklogWatcher`] notes its group
 //! while records could be delivered and no fetch comes for them. One task [sends](send) the noted groups to the other brokers, again and
 //! again, because a job may outlast a hint. There, the group's fetches [stop waiting](Hints::await_hint).
 //!
@@ -19,7 +19,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::bell::LogWatch;
+use super::notifier::LogWatch;
 use super::partition::SharePartition;
 use crate::Broker;
 
@@ -30,7 +30,7 @@ const VALIDITY: Duration = Duration::from_millis(600);
 /// The time that a fetch waits despite a hint, so that a member which cannot take the records does not spin.
 const HINTED_WAIT: Duration = Duration::from_millis(10);
 /// The longest time for which a backlog is hinted after a delivery, if the group's locks last longer.
-const PATIENCE_MAX: Duration = Duration::from_secs(60);
+const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// The number of groups in a request, and of those for which a broker keeps a hint. Each needs a session at the sender.
 const GROUPS_MAX: usize = 50_000;
 
@@ -155,7 +155,7 @@ fn others(broker: &Broker) -> Vec<NodeId> {
 }
 
 /// Watches one share-partition for a backlog, on behalf of its driver.
-pub(super) struct Lookout<'a> {
+pub(super) struct BacklogWatcher<'a> {
     broker: &'a Broker,
     share: &'a SharePartition,
     /// It is parked while only new records can begin a backlog.
@@ -165,7 +165,7 @@ pub(super) struct Lookout<'a> {
     note: Option<Note<'a>>,
 }
 
-impl<'a> Lookout<'a> {
+impl<'a> BacklogWatcher<'a> {
     pub(super) fn new(broker: &'a Broker, share: &'a SharePartition) -> Self {
         let watch = LogWatch::new(&share.hosted, Arc::default());
         Self { broker, share, watch, gives_up_at: None, note: None }
@@ -185,7 +185,7 @@ impl<'a> Lookout<'a> {
 
     /// Waits for a reason to look again, other than those that wake the driver anyway.
     pub(super) async fn wait(&self) {
-        let rung = self.watch.bell.0.notified();
+        let rung = self.watch.notifier.0.notified();
         match self.gives_up_at.filter(|_| self.note.is_some()) {
             Some(at) => drop(timeout_at(at, rung).await),
             None => rung.await,
@@ -207,10 +207,10 @@ impl<'a> Lookout<'a> {
                 self.gives_up_at = None;
             }
             if self.note.is_none() && state.is_awaited() {
-                state.lookout = Some(Arc::clone(&self.watch.bell));
+                state.backlog_watcher = Some(Arc::clone(&self.watch.notifier));
                 return false;
             }
-            now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(PATIENCE_MAX))
+            now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(TIMEOUT_MAX))
         });
         let (known, hints) = (self.note.take(), &self.broker.shares.hints);
         self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));

@@ -6,14 +6,14 @@
 //! Locks are taken in this order: the sessions, one session, the list of share-partitions, one share-partition. None is held while the
 //! log's partition is locked.
 
-pub(crate) mod bell;
+mod dead_letter_batch;
 pub(crate) mod dead_letters;
+mod delegating_principals;
 mod driver;
-mod grantors;
 mod handovers;
 mod hints;
-mod letter_batch;
 mod loading;
+pub(crate) mod notifier;
 mod originals;
 mod oversized;
 mod pace;

@@ -17,10 +17,10 @@ const READ_BYTES_MAX: usize = 1 << 20;
 /// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes once it is decoded.
 const HEADERS_MAX: usize = 10_000;
 
-/// The record that a letter copies.
+/// The record that a dead letter copies.
 pub(super) type Content = Result<Record, Missing>;
 
-/// The reason why a letter lacks the content that it should copy.
+/// The reason why a dead letter lacks the content that it should copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Missing {
     Deleted,
@@ -45,20 +45,20 @@ impl Missing {
     }
 }
 
-/// The batches with the records of some letters, still compressed.
+/// The batches with the records of some dead letters, still compressed.
 #[derive(Debug)]
 pub(super) struct Originals {
     batches: Vec<RecordBatch>,
     /// The offsets whose records cannot be had. Compaction has removed any other record that the batches lack.
     lost: Vec<(Range<i64>, Missing)>,
-    /// Letters from this offset on need another read. An earlier one without a record gets no content.
+    /// Dead letters from this offset on need another read. An earlier one without a record gets no content.
     pub(super) end: i64,
     /// The memory of the batches, as they were read and once they are decompressed.
     pub(super) bytes: usize,
 }
 
 impl Originals {
-    /// The originals of letters that copy nothing.
+    /// The originals of dead letters that copy nothing.
     pub(super) const NONE: Self =
         Self { batches: Vec::new(), lost: Vec::new(), end: i64::MAX, bytes: 0 };
 
@@ -90,7 +90,7 @@ impl Originals {
         let chunk = chunk.map_err(|code| format!("offset {first} cannot be read: {code}"))?;
         let bytes = chunk.bytes.len();
         reservation.resize(bytes);
-        // Records that retention has deleted get a letter without their content.
+        // Records that retention has deleted get a dead letter without their content.
         let end = chunk.end().unwrap_or(start).get();
         let lost = vec![(0..start.get(), Missing::Deleted)];
         let all = Self { batches: chunk.batches, lost, end, bytes };

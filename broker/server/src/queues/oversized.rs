@@ -6,19 +6,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::letter_batch::{Excess, Terms};
+use super::dead_letter_batch::{Excess, SizeLimits};
 use super::partition::SharePartition;
 use crate::Broker;
 
-/// The interval at which waiting letters count as a failed attempt, and look for changes that the metadata does not announce.
+/// The interval at which waiting dead letters count as a failed attempt, and look for changes that the metadata does not announce.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The oversized letters of a share-partition. They count as held, which limits their number.
+/// The oversized dead letters of a share-partition. They count as held, which limits their number.
 #[derive(Debug, Default)]
 pub(super) struct Oversized {
     by_offset: BTreeMap<i64, Excess>,
     /// The terms under which they do not fit.
-    terms: Option<Terms>,
+    size_limits: Option<SizeLimits>,
     /// The time of the next review, while there are any.
     pub(super) review_at: Option<Instant>,
 }
@@ -28,25 +28,25 @@ impl Oversized {
         self.by_offset.contains_key(&offset)
     }
 
-    /// Sets a letter aside.
-    pub(super) fn add(&mut self, share: &SharePartition, offset: i64, why: (Excess, Terms)) {
-        let (excess @ (bytes, (setting, limit)), terms) = why;
+    /// Sets a dead letter aside.
+    pub(super) fn add(&mut self, share: &SharePartition, offset: i64, why: (Excess, SizeLimits)) {
+        let (excess @ (bytes, (setting, limit)), size_limits) = why;
         warn!(group = %share.key.group, partition = %share.hosted.id, offset, bytes, setting, limit, "a dead letter is too large for its topic, and waits");
         share.metrics.dead_letter_failures.increment();
-        self.follow(Some(terms));
+        self.follow(Some(size_limits));
         self.by_offset.insert(offset, excess);
         self.review_at.get_or_insert_with(|| Instant::now() + REVIEW_INTERVAL);
         self.explain(share);
     }
 
-    /// Releases the letters that may fit now: all of them after a change of the terms, and those whose records were deleted.
+    /// Releases the dead letters that may fit now: all of them after a change of the terms, and those whose records were deleted.
     pub(super) fn review(&mut self, broker: &Broker, share: &SharePartition) {
         let Some(review_at) = self.review_at else { return };
         let image = broker.image();
         let group = broker.resolve_group(&image, &share.key.group);
         let name = group.dead_letters(&broker.config()).ok().flatten();
         let topic = name.map(|name| broker.partitions.resolve_topic(&image, &name));
-        self.follow(topic.map(|topic| Terms::new(&group, &topic)));
+        self.follow(topic.map(|topic| SizeLimits::new(&group, &topic)));
         if let Ok(offsets) = share.check_leader() {
             self.by_offset = self.by_offset.split_off(&offsets.start.get());
         }
@@ -59,13 +59,13 @@ impl Oversized {
         self.explain(share);
     }
 
-    fn follow(&mut self, terms: Option<Terms>) {
-        if std::mem::replace(&mut self.terms, terms) != terms {
+    fn follow(&mut self, size_limits: Option<SizeLimits>) {
+        if std::mem::replace(&mut self.size_limits, size_limits) != size_limits {
             self.by_offset.clear();
         }
     }
 
-    /// Names the largest letter, so that one change of the limit is enough.
+    /// Names the largest dead letter, so that one change of the limit is enough.
     fn explain(&self, share: &SharePartition) {
         let largest = self.by_offset.iter().max_by_key(|(_, (bytes, _))| *bytes);
         let sentence = largest.map(|(offset, (bytes, (setting, limit)))| {
@@ -77,6 +77,6 @@ impl Oversized {
                 "The dead letter of offset {offset} has {bytes} bytes, but its topic has {setting}={limit}.{others} Raise that limit, or set errors.deadletterqueue.on.failure=drop to write the letter without its content."
             )
         });
-        share.with(|state| state.oversized_letters = sentence);
+        share.with(|state| state.oversized_dead_letters = sentence);
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The time for which records may wait with a busy member, while another one is idle.
-const PATIENCE: Duration = Duration::from_millis(50);
+const TIMEOUT: Duration = Duration::from_millis(50);
 
 /// The pace of one member. An unknown member counts as slow.
 #[derive(Debug, Default)]
@@ -23,10 +23,10 @@ impl Pace {
         self.delivered = Some((now, records));
     }
 
-    /// Notes a fetch. Returns the number of records that the member should finish within [`PATIENCE`], and at least 1.
+    /// Notes a fetch. Returns the number of records that the member should finish within [`TIMEOUT`], and at least 1.
     pub(crate) fn note_fetch(&mut self, now: Instant) -> i64 {
         if let Some((at, records)) = self.delivered.take() {
-            self.quick_records = (records as f64 * PATIENCE.div_duration_f64(now - at)) as i64;
+            self.quick_records = (records as f64 * TIMEOUT.div_duration_f64(now - at)) as i64;
         }
         self.quick_records.max(1)
     }

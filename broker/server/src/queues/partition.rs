@@ -21,8 +21,8 @@ use protocol::ids::LeaderEpoch;
 use protocol::{ErrorCode, Isolation};
 use tokio::sync::Notify;
 
-use super::bell::Bell;
 use super::handovers::Pause;
+use super::notifier::Notifier;
 use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::scheduling::{MemoryPool, Reservation};
@@ -71,17 +71,17 @@ pub(crate) struct State {
     /// The reason why the state cannot be loaded or stored. No record is acquired meanwhile.
     pub(crate) state_failure: Option<String>,
     pub(crate) dead_letter_failure: Option<String>,
-    pub(super) oversized_letters: Option<String>,
+    pub(super) oversized_dead_letters: Option<String>,
     /// The offset at which a new group has begun, and a sentence about the records before it. It is shown until the group advances.
     pub(super) skipped: Option<(i64, String)>,
     /// The number of fetches that want records, including those that have not joined the queue yet.
-    pub(crate) seats: usize,
+    pub(crate) queue_slots: usize,
     /// The average size of a record in the last read.
     pub(crate) record_bytes: usize,
-    /// True if a fetch has acquired records since the lookout last found a backlog.
+    /// True if a fetch has acquired records since the backlog watcher last found a backlog.
     pub(crate) has_delivered: bool,
     /// Rung once, when the last fetch leaves the queue.
-    pub(super) lookout: Option<Arc<Bell>>,
+    pub(super) backlog_watcher: Option<Arc<Notifier>>,
     /// The latest leader epoch. This broker has led in each one since the first.
     pub(super) epoch: LeaderEpoch,
     /// True if the topic has been the copy of a link, which may lose records without a change of leader.
@@ -94,7 +94,7 @@ pub(crate) struct State {
     /// True if a fetch has been in the queue since the last review.
     is_fetched: bool,
     is_closed: bool,
-    queue: VecDeque<Arc<Bell>>,
+    queue: VecDeque<Arc<Notifier>>,
     /// The offset at which the next fetch should read, as the first one in the queue was last told.
     wanted: Option<i64>,
     /// The tenant whose session has created the share-partition pays for it.
@@ -167,13 +167,13 @@ impl State {
     /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or if `may_overtake`.
     pub(crate) fn take_turn(
         &mut self,
-        bell: &Arc<Bell>,
+        notifier: &Arc<Notifier>,
         is_new: bool,
         may_overtake: bool,
     ) -> Option<i64> {
         self.is_fetched = true;
-        self.queue.extend(is_new.then(|| Arc::clone(bell)));
-        let is_first = self.queue.front().is_some_and(|first| Arc::ptr_eq(first, bell));
+        self.queue.extend(is_new.then(|| Arc::clone(notifier)));
+        let is_first = self.queue.front().is_some_and(|first| Arc::ptr_eq(first, notifier));
         let wanted = (is_first || may_overtake).then(|| self.wanted_offset())?;
         if is_first {
             self.wanted = wanted;
@@ -182,12 +182,12 @@ impl State {
     }
 
     /// Takes a fetch out of the queue.
-    pub(crate) fn leave(&mut self, bell: &Arc<Bell>) {
-        let place = self.queue.iter().position(|one| Arc::ptr_eq(one, bell));
+    pub(crate) fn leave(&mut self, notifier: &Arc<Notifier>) {
+        let place = self.queue.iter().position(|one| Arc::ptr_eq(one, notifier));
         if place.and_then(|place| self.queue.remove(place)).is_some() && place == Some(0) {
             self.wanted = None;
         }
-        self.lookout.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
+        self.backlog_watcher.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
     }
 
     /// Estimates the number of records that a fetch would find. Returns `None` if no member could get any, whatever the log has.
@@ -262,12 +262,12 @@ impl SharePartition {
             settings: Arc::new(settings),
             state_failure: None,
             dead_letter_failure: None,
-            oversized_letters: None,
+            oversized_dead_letters: None,
             skipped: None,
-            seats: 0,
+            queue_slots: 0,
             record_bytes: 1 << 10,
             has_delivered: false,
-            lookout: None,
+            backlog_watcher: None,
             epoch,
             was_copy: image.links().is_copy(key.topic),
             pause: None,
@@ -366,9 +366,9 @@ impl SharePartition {
     /// cannot be written do not delay a handover.
     pub(super) fn is_drained(&self) -> bool {
         let state = self.state.lock();
-        let writes_letters =
-            state.dead_letter_failure.is_none() && state.oversized_letters.is_none();
-        let is_quiet = state.window.as_ref().is_none_or(|it| it.is_quiet(writes_letters));
+        let writes_dead_letters =
+            state.dead_letter_failure.is_none() && state.oversized_dead_letters.is_none();
+        let is_quiet = state.window.as_ref().is_none_or(|it| it.is_quiet(writes_dead_letters));
         state.pause.is_some() && is_quiet
     }
 
@@ -447,7 +447,7 @@ impl SharePartition {
                 state.state_failure.clone(),
                 state.pause.map(Pause::obstacle),
                 state.dead_letter_failure.clone(),
-                state.oversized_letters.clone(),
+                state.oversized_dead_letters.clone(),
                 census.limit,
                 state.skipped.clone().filter(|it| it.0 == start).map(|it| it.1),
                 (start > end).then(|| format!("The group starts beyond the end of the partition, {end}, and skips the records until then.")),

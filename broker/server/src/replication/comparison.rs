@@ -1,4 +1,4 @@
-//! Compares the replicas in [doubt](Doubt) with their peers, and carries out the verdicts.
+//! Compares the [unverified](UnverifiedReason) replicas with their peers, and acts on the results.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use engine::controller::{Condition, RaiseLeaderEpochs, ReplicasLost};
 use engine::metadata::Image;
-use engine::partition::{Comparison, Doubt, Verdict};
+use engine::partition::{Comparison, UnverifiedReason, Verdict};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use protocol::log_end::IntactRange;
@@ -27,36 +27,36 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 type Answers = BTreeMap<NodeId, BTreeMap<TopicPartition, IntactRange>>;
 
 /// The task that verifies replicas.
-pub(crate) struct Comparer {
+pub(crate) struct ReplicaVerifier {
     broker: Arc<Broker>,
-    open: BTreeMap<Key, OpenDoubt>,
+    open: BTreeMap<Key, PendingVerification>,
 }
 
-struct OpenDoubt {
+struct PendingVerification {
     since: Instant,
     target: Option<Offset>,
     is_logged: bool,
     has_jumped: bool,
 }
 
-impl Comparer {
+impl ReplicaVerifier {
     pub(crate) fn new(broker: &Arc<Broker>) -> Self {
         Self { broker: Arc::clone(broker), open: BTreeMap::new() }
     }
 
     /// Ends the verifications that need no peer, such as all those of a single broker.
     pub(crate) async fn resolve_alone(mut self) {
-        self.resolve(&self.in_doubt(), &Answers::new()).await;
+        self.resolve(&self.unverified(), &Answers::new()).await;
     }
 
     /// Runs until it is aborted.
     pub(super) async fn run(mut self) {
         let mut pause = PAUSES.0;
         loop {
-            let replicas = self.in_doubt();
+            let replicas = self.unverified();
             if replicas.is_empty() {
                 self.open.clear();
-                self.broker.partitions.events.doubt_began.notified().await;
+                self.broker.partitions.events.verification_began.notified().await;
                 pause = PAUSES.0;
                 continue;
             }
@@ -67,14 +67,14 @@ impl Comparer {
         }
     }
 
-    fn in_doubt(&self) -> Vec<Arc<HostedPartition>> {
+    fn unverified(&self) -> Vec<Arc<HostedPartition>> {
         let (mut all, image) = (self.broker.partitions.registry.partitions(), self.broker.image());
         // A log on its way to the trash has no peers to ask, and must keep the evidence of any damage.
         let is_live = |hosted: &HostedPartition| {
             image.topic(&hosted.id.topic).is_some_and(|topic| topic.id == hosted.topic_id)
         };
         all.retain(|hosted| {
-            hosted.doubt().is_some()
+            hosted.unverified_reason().is_some()
                 && (is_live(hosted) || image.trash().deleted_at(hosted.topic_id).is_none())
         });
         all
@@ -102,7 +102,7 @@ impl Comparer {
             let complete = complete_replicas(&image, hosted);
             match self.judge(hosted, &complete, answers) {
                 None | Some((Verdict::Wait, _)) => {}
-                Some((Verdict::Trust, false)) => self.set_doubt(hosted, None),
+                Some((Verdict::Trust, false)) => self.set_unverified_reason(hosted, None),
                 Some((Verdict::Trust, true)) => {
                     if !self.skip_schema_ids(hosted, &image).await {
                         continue;
@@ -112,8 +112,12 @@ impl Comparer {
                 }
                 Some((Verdict::Dismiss, _)) => {
                     let config = broker.partitions.resolve_topic(&image, &hosted.id.topic);
-                    let doubt = if config.write_caching { Doubt::Unsynced } else { Doubt::Crash };
-                    self.clear_suspect(hosted, Some(doubt)).await;
+                    let unverified_reason = if config.write_caching {
+                        UnverifiedReason::Unsynced
+                    } else {
+                        UnverifiedReason::Crash
+                    };
+                    self.clear_suspect(hosted, Some(unverified_reason)).await;
                 }
                 Some((Verdict::Recopy, _)) if complete.contains(&broker.node_id) => {
                     partitions.push(hosted.key());
@@ -135,18 +139,22 @@ impl Comparer {
         complete: &[NodeId],
         answers: &Answers,
     ) -> Option<(Verdict, bool)> {
-        let (doubt, me) = (hosted.doubt()?, self.broker.node_id);
+        let (unverified_reason, me) = (hosted.unverified_reason()?, self.broker.node_id);
         let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
         let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
-        let new =
-            OpenDoubt { since: Instant::now(), target: None, is_logged: false, has_jumped: false };
+        let new = PendingVerification {
+            since: Instant::now(),
+            target: None,
+            is_logged: false,
+            has_jumped: false,
+        };
         let open = self.open.entry(hosted.key()).or_insert(new);
         let trusted = peers.iter().flatten().filter(|peer| peer.is_trusted);
         open.target = trusted.map(|peer| peer.end).chain(open.target).min();
         let comparison = Comparison {
-            doubt,
+            unverified_reason,
             own: partition.intact_range(false),
             is_suspect: partition.log().suspect_from().is_some(),
             is_complete: complete.contains(&me),
@@ -162,7 +170,7 @@ impl Comparer {
         let is_late = verdict == Verdict::Wait && comparison.has_waited && open.target.is_none();
         if is_late && !std::mem::replace(&mut open.is_logged, true) {
             warn!(
-                partition = %hosted.id, ?doubt, ?complete,
+                partition = %hosted.id, ?unverified_reason, ?complete,
                 "this replica may lack records, and does not lead before it was compared with the others. Start their brokers, or \
                  accept the loss with an unclean election"
             );
@@ -182,16 +190,24 @@ impl Comparer {
         open.has_jumped
     }
 
-    fn set_doubt(&mut self, hosted: &HostedPartition, doubt: Option<Doubt>) {
+    fn set_unverified_reason(
+        &mut self,
+        hosted: &HostedPartition,
+        unverified_reason: Option<UnverifiedReason>,
+    ) {
         self.open.remove(&hosted.key());
-        self.broker.partitions.set_doubt(hosted, doubt);
+        self.broker.partitions.set_unverified_reason(hosted, unverified_reason);
     }
 
-    async fn clear_suspect(&mut self, hosted: &Arc<HostedPartition>, doubt: Option<Doubt>) {
+    async fn clear_suspect(
+        &mut self,
+        hosted: &Arc<HostedPartition>,
+        unverified_reason: Option<UnverifiedReason>,
+    ) {
         let held = Arc::clone(hosted);
         let clear = move |_: &Arc<Broker>| held.lock().ok()?.log_mut().clear_suspect().ok();
         if let Ok(Some(())) = self.broker.blocking(clear).await {
-            self.set_doubt(hosted, doubt);
+            self.set_unverified_reason(hosted, unverified_reason);
             self.broker.partitions.following.refresh(hosted);
         }
     }

@@ -149,7 +149,7 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         }
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
-            proposed.iter_mut().for_each(|one| one.proposal.is_in_doubt = true);
+            proposed.iter_mut().for_each(|one| one.proposal.is_unverified = true);
             return Retries { open: proposed, refused: Vec::new() };
         }
     };

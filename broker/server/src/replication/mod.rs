@@ -34,7 +34,7 @@ use platform::Tasks;
 use protocol::ids::NodeId;
 
 use self::candidates::Candidates;
-pub(crate) use self::comparison::Comparer;
+pub(crate) use self::comparison::ReplicaVerifier;
 use crate::Broker;
 use crate::scheduling::throttle::Throttles;
 
@@ -73,7 +73,7 @@ impl Replication {
 /// Starts the tasks.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.vital("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
-    tasks.vital("the comparison of replicas", Comparer::new(broker).run());
+    tasks.vital("the comparison of replicas", ReplicaVerifier::new(broker).run());
     tasks.vital("the election of unclean leaders", unclean::run(Arc::clone(broker)));
     tasks.vital("the handovers of partitions", handovers::run(Arc::clone(broker)));
     tasks.vital("the balancer", balancer::run(Arc::clone(broker)));

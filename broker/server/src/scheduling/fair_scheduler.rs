@@ -126,14 +126,14 @@ impl FairScheduler {
     ) -> T {
         let (handle, mut connection) = (SchedulerHandle::new(self, origin), pin!(connection));
         handle.begin();
-        poll_fn(|cx| handle.poll_turn(cx, |cx| connection.as_mut().poll(cx))).await
+        poll_fn(|cx| handle.poll_time_slice(cx, |cx| connection.as_mut().poll(cx))).await
     }
 
     /// Serves a connection that has work, or queues it until its turn.
     fn enter(self: &Arc<Self>, member: &Arc<Member>) {
         if self.is_contended.load(Ordering::SeqCst) || !member.take_slot(self.share) {
             self.enter_with_lock(member);
-        } else if member.status.begin_turn() {
+        } else if member.status.begin_time_slice() {
             member.wake_task();
         } else {
             member.release();
@@ -148,7 +148,7 @@ impl FairScheduler {
             competes && std::mem::replace(&mut state.reviews_left, SHARED_REVIEWS) == 0;
         let is_first = state.waiting.is_empty() && !self.is_at_share(&state, member);
         let begun = if is_first && member.take_slot(usize::MAX) {
-            member.begin_turn().then(|| Arc::clone(member))
+            member.begin_time_slice().then(|| Arc::clone(member))
         } else {
             state.waiting.entry(member.origin.tenant()).or_default().push_back(Arc::clone(member));
             self.is_contended.store(true, Ordering::SeqCst);
@@ -228,7 +228,7 @@ impl FairScheduler {
                 state.waiting.remove(&tenant);
             }
             state.last = Some(tenant);
-            if member.begin_turn() {
+            if member.begin_time_slice() {
                 return Some(member);
             }
         }
@@ -275,8 +275,8 @@ impl Member {
     }
 
     /// Begins a turn in the slot that it has taken. If the connection has ended, frees the slot instead and returns `false`.
-    fn begin_turn(&self) -> bool {
-        let has_begun = self.status.begin_turn();
+    fn begin_time_slice(&self) -> bool {
+        let has_begun = self.status.begin_time_slice();
         if !has_begun {
             self.free_slot();
         }
@@ -343,7 +343,7 @@ impl Status {
     }
 
     /// Begins a turn, unless the connection has ended.
-    fn begin_turn(&self) -> bool {
+    fn begin_time_slice(&self) -> bool {
         self.transition(WAITING, RUNNING)
     }
 
@@ -354,7 +354,7 @@ impl Status {
     }
 
     /// Ends the turn. Returns whether there is more to do.
-    fn end_turn(&self) -> bool {
+    fn end_time_slice(&self) -> bool {
         !self.transition(RUNNING, IDLE) && self.transition(NOTIFIED, WAITING)
     }
 }
@@ -387,7 +387,7 @@ impl SchedulerHandle {
 
     /// Polls the connection if it is its turn. Events then wake it through the scheduler. Must not be
     /// called again after it has returned `Ready`.
-    fn poll_turn<T>(
+    fn poll_time_slice<T>(
         &self,
         cx: &mut Context<'_>,
         turn: impl FnOnce(&mut Context<'_>) -> Poll<T>,
@@ -401,7 +401,7 @@ impl SchedulerHandle {
         wakes::wake_if_deferred(&self.waker);
         // The slot goes first, because an event may give an idle connection its next one at any moment.
         let had_slot = self.member.free_slot();
-        if self.member.status.end_turn() {
+        if self.member.status.end_time_slice() {
             self.member.scheduler.enter(&self.member);
         } else if had_slot {
             self.member.scheduler.pass_on();

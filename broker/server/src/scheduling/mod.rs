@@ -4,12 +4,12 @@ pub(crate) mod blocking;
 mod fair_scheduler;
 pub(crate) mod limit_refusals;
 mod memory_pools;
+pub(crate) mod round_robin;
 mod slots;
 mod stored_state;
 mod tenant;
 mod tenant_limiter;
 pub(crate) mod throttle;
-pub(crate) mod turns;
 mod unpacking;
 pub(crate) mod work_queue;
 

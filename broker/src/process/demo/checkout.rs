@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use schemas::{Format, Registry, RegistryError, Schema, Source, frame};
 use serde_json::{Value, json};
 
-use super::events::{CUSTOMERS, Dice, PRODUCTS};
+use super::events::{CUSTOMERS, PRODUCTS, RandomGenerator};
 use super::stage::{Stage, topic};
 use super::{EMAILS, ORDERS, RETRY_AFTER};
 
@@ -36,14 +36,14 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
     let producer = Producer::new(stage.client(CLIENT_ID), ProducerOptions::default())?;
     loop {
         let id = Timestamp::now().as_second();
-        let mut dice = Dice(id as u64);
-        let customer = dice.pick(&CUSTOMERS);
+        let mut random = RandomGenerator(id as u64);
+        let customer = random.pick(&CUSTOMERS);
         let order = json!({
             "id": id,
             "customer": customer,
-            "product": dice.pick(&PRODUCTS),
-            "quantity": 1 + dice.below(5),
-            "shipping": dice.pick(&["standard", "express"]),
+            "product": random.pick(&PRODUCTS),
+            "quantity": 1 + random.below(5),
+            "shipping": random.pick(&["standard", "express"]),
         });
         let value = match &serializer {
             Some(serializer) => serializer.serialize(&order),

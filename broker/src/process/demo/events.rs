@@ -32,32 +32,35 @@ pub(super) struct Host {
     service: &'static str,
     /// The average number of events per second.
     rate: f64,
-    event: fn(Level, &mut Dice) -> Event,
+    event: fn(Level, &mut RandomGenerator) -> Event,
 }
 
 impl Host {
     /// Returns the events of this second since 1970, in order, each with its time.
     pub(super) fn events(&self, second: i64) -> Vec<(Timestamp, String)> {
-        let seed =
-            self.name.bytes().fold(second as u64, |seed, it| Dice(seed ^ u64::from(it)).roll());
-        let mut dice = Dice(seed);
+        let seed = self
+            .name
+            .bytes()
+            .fold(second as u64, |seed, it| RandomGenerator(seed ^ u64::from(it)).roll());
+        let mut random = RandomGenerator(seed);
         let has_incident = has_incident(second);
         let retries = if has_incident { 1.6 } else { 1.0 };
-        let count = (self.rate * traffic(second) * retries + dice.below(100) as f64 / 100.0) as u64;
+        let count =
+            (self.rate * traffic(second) * retries + random.below(100) as f64 / 100.0) as u64;
         let event = |index: u64| {
-            let millisecond = (index * 1_000 + dice.below(1_000)) / count;
+            let millisecond = (index * 1_000 + random.below(1_000)) / count;
             let time = Timestamp::from_millisecond(second * 1_000 + millisecond as i64).ok()?;
-            let level = Level::choose(has_incident, &mut dice);
-            Some((time, self.json(time, level, &mut dice)))
+            let level = Level::choose(has_incident, &mut random);
+            Some((time, self.json(time, level, &mut random)))
         };
         (0..count).filter_map(event).collect()
     }
 
-    fn json(&self, time: Timestamp, level: Level, dice: &mut Dice) -> String {
+    fn json(&self, time: Timestamp, level: Level, random: &mut RandomGenerator) -> String {
         let Self { name, service, event, .. } = self;
-        let Event { message, fields } = event(level, dice);
+        let Event { message, fields } = event(level, random);
         let level = level.name();
-        let trace = format!("{:016x}{:016x}", dice.roll(), dice.roll());
+        let trace = format!("{:016x}{:016x}", random.roll(), random.roll());
         format!(
             r#"{{"@timestamp":"{time:.3}","log":{{"level":"{level}"}},"message":"{message}","host":{{"name":"{name}"}},"service":{{"name":"{service}"}},{fields},"trace":{{"id":"{trace}"}},"ecs":{{"version":"8.11.0"}}}}"#
         )
@@ -72,9 +75,9 @@ fn traffic(second: i64) -> f64 {
 
 /// Returns whether the database is out of connections in this second.
 fn has_incident(second: i64) -> bool {
-    let mut dice = Dice((second / INCIDENT_PERIOD) as u64);
-    let start = dice.below(500);
-    let length = 30 + dice.below(60);
+    let mut random = RandomGenerator((second / INCIDENT_PERIOD) as u64);
+    let start = random.below(500);
+    let length = 30 + random.below(60);
     (start..start + length).contains(&((second % INCIDENT_PERIOD) as u64))
 }
 
@@ -86,8 +89,8 @@ enum Level {
 }
 
 impl Level {
-    fn choose(has_incident: bool, dice: &mut Dice) -> Self {
-        match (has_incident, dice.below(100)) {
+    fn choose(has_incident: bool, random: &mut RandomGenerator) -> Self {
+        match (has_incident, random.below(100)) {
             (false, 0..2) | (true, 0..45) => Self::Error,
             (false, 2..9) | (true, 45..65) => Self::Warn,
             _ => Self::Info,
@@ -111,16 +114,16 @@ struct Event {
     fields: String,
 }
 
-fn request(level: Level, dice: &mut Dice) -> Event {
-    let item = dice.pick(&PRODUCTS);
-    let (method, path, status, millis) = match (level, dice.below(4)) {
-        (Level::Error, _) => ("POST", "/checkout".into(), 504, 5_000 + dice.below(20)),
-        (Level::Warn, _) => ("GET", format!("/images/{item}.webp"), 404, 1 + dice.below(4)),
-        (Level::Info, 0) => ("POST", "/cart".into(), 201, 20 + dice.below(60)),
-        (Level::Info, 1) => ("GET", "/search".into(), 200, 30 + dice.below(150)),
-        (Level::Info, _) => ("GET", format!("/products/{item}"), 200, 4 + dice.below(40)),
+fn request(level: Level, random: &mut RandomGenerator) -> Event {
+    let item = random.pick(&PRODUCTS);
+    let (method, path, status, millis) = match (level, random.below(4)) {
+        (Level::Error, _) => ("POST", "/checkout".into(), 504, 5_000 + random.below(20)),
+        (Level::Warn, _) => ("GET", format!("/images/{item}.webp"), 404, 1 + random.below(4)),
+        (Level::Info, 0) => ("POST", "/cart".into(), 201, 20 + random.below(60)),
+        (Level::Info, 1) => ("GET", "/search".into(), 200, 30 + random.below(150)),
+        (Level::Info, _) => ("GET", format!("/products/{item}"), 200, 4 + random.below(40)),
     };
-    let client = dice.below(250) + 1;
+    let client = random.below(250) + 1;
     Event {
         message: format!("{method} {path} {status} in {millis} ms"),
         fields: format!(
@@ -130,40 +133,44 @@ fn request(level: Level, dice: &mut Dice) -> Event {
     }
 }
 
-fn order(level: Level, dice: &mut Dice) -> Event {
-    let order = 40_000 + dice.below(10_000);
+fn order(level: Level, random: &mut RandomGenerator) -> Event {
+    let order = 40_000 + random.below(10_000);
     let message = match level {
-        Level::Info => format!("Order {order} placed with {} items", 2 + dice.below(5)),
+        Level::Info => format!("Order {order} placed with {} items", 2 + random.below(5)),
         Level::Warn => format!("Retrying the payment of order {order}, attempt 2 of 3"),
         Level::Error => format!("Order {order} failed: payments timed out after 5000 ms"),
     };
-    Event { message, fields: user(dice) }
+    Event { message, fields: user(random) }
 }
 
-fn payment(level: Level, dice: &mut Dice) -> Event {
-    let amount = format!("{}.{:02} EUR", 5 + dice.below(300), dice.below(100));
+fn payment(level: Level, random: &mut RandomGenerator) -> Event {
+    let amount = format!("{}.{:02} EUR", 5 + random.below(300), random.below(100));
     let message = match level {
-        Level::Info => format!("Charged {amount} by {}", dice.pick(&["card", "invoice", "wallet"])),
+        Level::Info => {
+            format!("Charged {amount} by {}", random.pick(&["card", "invoice", "wallet"]))
+        }
         Level::Warn => format!("Payment of {amount} declined: insufficient funds"),
         Level::Error => {
             format!("Cannot record a payment of {amount}: connection to db-1 timed out")
         }
     };
-    Event { message, fields: user(dice) }
+    Event { message, fields: user(random) }
 }
 
-fn query(level: Level, dice: &mut Dice) -> Event {
-    let table = dice.pick(&["orders", "payments", "products", "carts"]);
+fn query(level: Level, random: &mut RandomGenerator) -> Event {
+    let table = random.pick(&["orders", "payments", "products", "carts"]);
     let (message, millis) = match level {
-        Level::Info => (format!("Committed {} rows to {table}", 2 + dice.below(40)), dice.below(9)),
-        Level::Warn => (format!("Slow query: SELECT * FROM {table}"), 800 + dice.below(3_000)),
+        Level::Info => {
+            (format!("Committed {} rows to {table}", 2 + random.below(40)), random.below(9))
+        }
+        Level::Warn => (format!("Slow query: SELECT * FROM {table}"), 800 + random.below(3_000)),
         Level::Error => ("FATAL: sorry, too many clients already".into(), 0),
     };
     Event { message, fields: duration(millis) }
 }
 
-fn user(dice: &mut Dice) -> String {
-    let name = dice.pick(&CUSTOMERS);
+fn user(random: &mut RandomGenerator) -> String {
+    let name = random.pick(&CUSTOMERS);
     format!(r#""user":{{"name":"{name}"}}"#)
 }
 
@@ -172,9 +179,9 @@ fn duration(millis: u64) -> String {
 }
 
 /// Numbers that look random, but follow from a seed (SplitMix64).
-pub(super) struct Dice(pub(super) u64);
+pub(super) struct RandomGenerator(pub(super) u64);
 
-impl Dice {
+impl RandomGenerator {
     fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -92,7 +92,7 @@ async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
     let running = machine.start().await;
     let mut restarted = running.node.tasks.all();
     restarted.retain(|task| task.on_panic == OnPanic::Restart);
-    for name in ["the upkeep of a log dir", "the recording of events"] {
+    for name in ["the maintenance of a log dir", "the recording of events"] {
         assert!(restarted.iter().any(|task| task.name == name), "{name}");
     }
     restarted.iter().for_each(|task| task.inject_panic());

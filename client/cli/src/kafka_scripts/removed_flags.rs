@@ -9,7 +9,7 @@ use crate::terminal::note;
 
 /// The meaning of a removed option today.
 #[derive(Clone, Copy)]
-enum Fate {
+enum FlagStatus {
     /// This option takes the same argument.
     Renamed(&'static str),
     /// The argument has the addresses of ZooKeeper after this prefix. They lead to the brokers.
@@ -24,22 +24,22 @@ const BOOTSTRAP: &str = "bootstrap-server";
 const CONSUMERS: &[&str] =
     &["kafka-console-consumer", "kafka-consumer-groups", "kafka-consumer-perf-test"];
 
-const REMOVED: &[(&str, Fate)] = &[
-    ("zookeeper", Fate::Zookeeper("")),
-    ("authorizer-properties", Fate::Zookeeper("zookeeper.connect=")),
-    ("broker-list", Fate::Renamed(BOOTSTRAP)),
-    ("whitelist", Fate::Renamed("include")),
-    ("new-consumer", Fate::IdleFlag(CONSUMERS)),
-    ("new-producer", Fate::IdleFlag(&["kafka-console-producer"])),
-    ("old-producer", Fate::IdleFlag(&["kafka-console-producer"])),
-    ("force", Fate::IdleFlag(&["kafka-topics", "kafka-configs"])),
-    ("authorizer", Fate::IdleValue("kafka-acls")),
-    ("queue-size", Fate::IdleValue("kafka-console-producer")),
-    ("queue-enqueuetimeout-ms", Fate::IdleValue("kafka-console-producer")),
-    ("threads", Fate::IdleValue("kafka-consumer-perf-test")),
-    ("num-fetch-threads", Fate::IdleValue("kafka-consumer-perf-test")),
-    ("offsets", Fate::IdleValue("kafka-get-offsets")),
-    ("max-wait-ms", Fate::IdleValue("kafka-get-offsets")),
+const REMOVED: &[(&str, FlagStatus)] = &[
+    ("zookeeper", FlagStatus::Zookeeper("")),
+    ("authorizer-properties", FlagStatus::Zookeeper("zookeeper.connect=")),
+    ("broker-list", FlagStatus::Renamed(BOOTSTRAP)),
+    ("whitelist", FlagStatus::Renamed("include")),
+    ("new-consumer", FlagStatus::IdleFlag(CONSUMERS)),
+    ("new-producer", FlagStatus::IdleFlag(&["kafka-console-producer"])),
+    ("old-producer", FlagStatus::IdleFlag(&["kafka-console-producer"])),
+    ("force", FlagStatus::IdleFlag(&["kafka-topics", "kafka-configs"])),
+    ("authorizer", FlagStatus::IdleValue("kafka-acls")),
+    ("queue-size", FlagStatus::IdleValue("kafka-console-producer")),
+    ("queue-enqueuetimeout-ms", FlagStatus::IdleValue("kafka-console-producer")),
+    ("threads", FlagStatus::IdleValue("kafka-consumer-perf-test")),
+    ("num-fetch-threads", FlagStatus::IdleValue("kafka-consumer-perf-test")),
+    ("offsets", FlagStatus::IdleValue("kafka-get-offsets")),
+    ("max-wait-ms", FlagStatus::IdleValue("kafka-get-offsets")),
 ];
 
 /// A script, as far as its removed options depend on it.
@@ -53,8 +53,8 @@ pub(super) struct Tool<'a> {
 /// A removed option on a command line.
 struct Found<'a> {
     name: &'static str,
-    fate: Fate,
-    /// The argument, without the prefix of [`Fate::Zookeeper`]; empty for a flag.
+    status: FlagStatus,
+    /// The argument, without the prefix of [`FlagStatus::Zookeeper`]; empty for a flag.
     value: &'a str,
     /// The words before the option.
     before: &'a [String],
@@ -67,8 +67,8 @@ impl Tool<'_> {
     pub(super) fn modernize(&self, args: &[String]) -> Result<Vec<String>, String> {
         let mut args = args.to_vec();
         while let Some(found) = self.first(&args) {
-            args = match found.fate {
-                Fate::Zookeeper(_) if !has_option(&args, BOOTSTRAP) => {
+            args = match found.status {
+                FlagStatus::Zookeeper(_) if !has_option(&args, BOOTSTRAP) => {
                     let brokers = find_brokers(found.value).map_err(|error| format!(
                         "Cannot find the brokers through ZooKeeper at {}: {error}. Set zookeeper.listener on the brokers, or use instead:{}",
                         found.value,
@@ -76,7 +76,7 @@ impl Tool<'_> {
                     ))?;
                     found.replaced_by(BOOTSTRAP, &brokers)
                 }
-                Fate::Renamed(new) if !has_option(&args, new) => {
+                FlagStatus::Renamed(new) if !has_option(&args, new) => {
                     note(format!("--{} was removed from Kafka; using --{new}.", found.name));
                     found.replaced_by(new, found.value)
                 }
@@ -93,8 +93,8 @@ impl Tool<'_> {
     fn suggestion(&self, zookeeper: &Found<'_>) -> String {
         let mut args = zookeeper.replaced_by(BOOTSTRAP, &at_broker_port(zookeeper.value));
         while let Some(found) = self.first(&args) {
-            args = match found.fate {
-                Fate::Renamed(new) if !has_option(&args, new) => {
+            args = match found.status {
+                FlagStatus::Renamed(new) if !has_option(&args, new) => {
                     found.replaced_by(new, found.value)
                 }
                 _ => found.removed(),
@@ -115,27 +115,27 @@ impl Tool<'_> {
         after: &'a [String],
     ) -> Option<Found<'a>> {
         let (name, attached) = option(word)?;
-        let &(name, fate) = REMOVED
-            .iter()
-            .find(|(removed, fate)| *removed == name && self.had(*fate) && !(self.knows)(name))?;
-        let (value, after) = match (fate, attached) {
-            (Fate::IdleFlag(_), _) => ("", after),
+        let &(name, status) = REMOVED.iter().find(|(removed, status)| {
+            *removed == name && self.had(*status) && !(self.knows)(name)
+        })?;
+        let (value, after) = match (status, attached) {
+            (FlagStatus::IdleFlag(_), _) => ("", after),
             (_, Some(value)) => (value, after),
             (_, None) => after.split_first().map(|(value, after)| (value.as_str(), after))?,
         };
-        let value = match fate {
-            Fate::Zookeeper(prefix) => value.strip_prefix(prefix)?,
+        let value = match status {
+            FlagStatus::Zookeeper(prefix) => value.strip_prefix(prefix)?,
             _ => value,
         };
-        Some(Found { name, fate, value, before, after })
+        Some(Found { name, status, value, before, after })
     }
 
-    fn had(&self, fate: Fate) -> bool {
-        match fate {
-            Fate::Renamed(new) => (self.knows)(new),
-            Fate::Zookeeper(_) => (self.knows)(BOOTSTRAP),
-            Fate::IdleFlag(scripts) => scripts.contains(&self.script),
-            Fate::IdleValue(script) => script == self.script,
+    fn had(&self, status: FlagStatus) -> bool {
+        match status {
+            FlagStatus::Renamed(new) => (self.knows)(new),
+            FlagStatus::Zookeeper(_) => (self.knows)(BOOTSTRAP),
+            FlagStatus::IdleFlag(scripts) => scripts.contains(&self.script),
+            FlagStatus::IdleValue(script) => script == self.script,
         }
     }
 }

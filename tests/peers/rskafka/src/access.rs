@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::Fault;
 
 /// A deadline for connecting: without it, rskafka retries a rejected password forever.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 pub async fn client(bootstrap: &str) -> Result<Client, Fault> {
     let mut builder = ClientBuilder::new(vec![bootstrap.to_owned()]);
@@ -28,8 +28,8 @@ pub async fn client(bootstrap: &str) -> Result<Client, Fault> {
         });
     }
     if var("PEER_PROTOCOL").is_ok() {
-        let patience = BackoffConfig { deadline: Some(PATIENCE), ..BackoffConfig::default() };
-        builder = builder.backoff_config(patience);
+        let max_wait = BackoffConfig { deadline: Some(TIMEOUT), ..BackoffConfig::default() };
+        builder = builder.backoff_config(max_wait);
     }
     Ok(builder.build().await?)
 }

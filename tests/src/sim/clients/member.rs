@@ -87,8 +87,8 @@ impl Member {
     }
 
     async fn turn(&mut self) {
-        let patience = Duration::from_millis(self.rng.random_range(10..600));
-        let polled = self.consumer.poll(patience).await;
+        let max_wait = Duration::from_millis(self.rng.random_range(10..600));
+        let polled = self.consumer.poll(max_wait).await;
         self.note_ownership();
         let records = match polled {
             Ok(records) => records,

@@ -52,14 +52,14 @@ impl Reader {
         }
     }
 
-    /// Reads until it has seen the records in `last`. Returns false if that takes longer than `patience`. Checking the consumer's position
+    /// Reads until it has seen the records in `last`. Returns false if that takes longer than `max_wait`. Checking the consumer's position
     /// would not be enough, because the log may have lost the records before that position.
     pub(in crate::sim) async fn read_to(
         &mut self,
         last: &[(TopicPartition, Place)],
-        patience: Duration,
+        max_wait: Duration,
     ) -> bool {
-        let until = tokio::time::Instant::now() + patience;
+        let until = tokio::time::Instant::now() + max_wait;
         while !last.iter().all(|record| self.seen.contains(record)) {
             if tokio::time::Instant::now() >= until {
                 return false;

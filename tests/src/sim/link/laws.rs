@@ -10,7 +10,7 @@ use protocol::ids::{Offset, TopicName, TopicPartition};
 use tokio::time::{Instant, sleep};
 
 use super::Pair;
-use super::migration::PATIENCE;
+use super::migration::TIMEOUT;
 use crate::sim::check::{Evidence, Violation};
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
@@ -118,7 +118,7 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
 /// Waits until consumers find the source's records at the same offsets here, and returns those of `events`. Reports a violation on
 /// timeout. The copy of the journal may have stopped instead, but only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
-    let (Pair { source, here, .. }, limit) = (pair, Instant::now() + PATIENCE);
+    let (Pair { source, here, .. }, limit) = (pair, Instant::now() + TIMEOUT);
     let journal = || partitions_of(JOURNAL, JOURNAL_PARTITIONS);
     loop {
         let stopped = pair.linked(JOURNAL).and_then(|topic| topic.stopped);

@@ -32,7 +32,7 @@ use crate::sim::world::{PORT, World};
 const LINK: &str = "old";
 
 /// The time limit for each step of the migration, including the faults that delay it.
-pub(super) const PATIENCE: Duration = Duration::from_secs(150);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The number of attempts that a command may need until it reports a writer at the source.
 const REFUSAL_ATTEMPTS: u32 = 3;
@@ -138,12 +138,12 @@ impl Migration {
         let written = Box::pin(laws::converge(&self.pair, &mut self.counts)).await;
         let mut found = Found { written, ..Found::default() };
         let last = last_records(&found.written);
-        if !reader.read_to(&last, PATIENCE).await {
+        if !reader.read_to(&last, TIMEOUT).await {
             here.broken("a reader does not reach the ends of the logs");
         }
         let copiers = (self.plan.copiers > 0).then_some(COPIERS);
         for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
-            if timeout(PATIENCE, drained(&self.admin, group, &last)).await.is_err() {
+            if timeout(TIMEOUT, drained(&self.admin, group, &last)).await.is_err() {
                 here.broken(format!("group {group} does not commit the ends of the logs"));
             }
         }
@@ -231,7 +231,7 @@ impl Migration {
 
     /// Repeats the switch until the link has switched. Faults may make it fail, but not forever.
     async fn switch(&mut self) {
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while self.pair.state() != Some(LinkState::Switched) {
             let Err(why) = self.change(LinkAction::Switch).await else { break };
             if Instant::now() >= limit {
@@ -301,7 +301,7 @@ fn writer((id, promise): (u32, Promise), topic: &'static str) -> WriterPlan {
 /// Waits until the clients have ended, and reports a violation if they do not.
 async fn finish(world: &World, what: &str, clients: &mut JoinSet<()>) {
     let ended = async { while clients.join_next().await.is_some() {} };
-    if timeout(PATIENCE, ended).await.is_err() {
+    if timeout(TIMEOUT, ended).await.is_err() {
         world.broken(format!("{what} hangs"));
     }
 }

@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, Offset, PartitionIndex, TopicPartition};
 use rand::RngExt;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{PATIENCE, Stage};
+use super::stage::{Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::topics::topic;
@@ -65,7 +65,7 @@ async fn skewed_topic(stage: &mut Stage) -> Result<()> {
     let mut planned_since = Instant::now();
     for number in 1..=4 * BUDGET / RECORD_BYTES {
         let index = if stage.rng.random_bool(0.9) { 0 } else { stage.rng.random_range(1..12) };
-        write(&producer, index, &mut sent, PATIENCE).await?;
+        write(&producer, index, &mut sent, TIMEOUT).await?;
         if number % 150 == 0 {
             disturb(stage).await?;
             planned_since = Instant::now();
@@ -110,14 +110,14 @@ async fn disturb(stage: &mut Stage) -> Result<()> {
 async fn pressure(stage: &mut Stage, victims: &[i32], promise: Duration) -> Result<()> {
     let brokers = stage.world.shape.brokers();
     let other = stage.create(NewTopic::new("other"), &brokers).await?;
-    stage.write(&other, (10, RECORD_BYTES), PATIENCE).await?;
+    stage.write(&other, (10, RECORD_BYTES), TIMEOUT).await?;
     let new = NewTopic::new("logs").config("retention.min.ms", promise.as_millis().to_string());
     let logs = stage.create(new, &brokers).await?;
     for disk in victims.iter().map(|id| stage.world.disk(NodeId(*id))) {
         disk.set_capacity(Some(disk.bytes() + ROOM as u64));
     }
     let (producer, mut sent) = (stage.producer(ProducerOptions::default())?, Sent::new());
-    let is_short = promise < PATIENCE;
+    let is_short = promise < TIMEOUT;
     for number in 0..ROOM / RECORD_BYTES * if is_short { 10 } else { 1 } {
         match write(&producer, 0, &mut sent, Duration::from_secs(2)).await {
             Err(error) if is_short => {

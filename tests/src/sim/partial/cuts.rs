@@ -27,7 +27,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::shipper::{LINE_BYTES, Shipper};
-use super::stage::{GROUPS, PATIENCE, SESSION, Stage};
+use super::stage::{GROUPS, SESSION, Stage, TIMEOUT};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
@@ -98,7 +98,7 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let probed = stage.create(NewTopic::new("probed"), &replicas).await?;
     let plain_shipper = Shipper::start(stage, &plain, Acks::Leader, INTERVAL)?;
     let protected_shipper = Shipper::start(stage, &protected, Acks::Leader, INTERVAL)?;
-    stage.commit(&plain, PATIENCE).await?;
+    stage.commit(&plain, TIMEOUT).await?;
     let reader = tokio::spawn(read(stage.world.clone(), plain.clone()));
     let producer = transactional_producer(stage).await?;
     let transactions = tokio::spawn(transact(producer, transactional));
@@ -167,7 +167,7 @@ fn strike(stage: &mut Stage, cut: Cut, brokers: &[NodeId]) {
 
 /// Writes a line with a new client that knows only this broker, which may be cut off.
 async fn write_through(world: &World, broker: NodeId, partition: &TopicPartition) -> Result<()> {
-    let cluster = Cluster::lazily(world.options(vec![broker], 1, PATIENCE));
+    let cluster = Cluster::lazily(world.options(vec![broker], 1, TIMEOUT));
     let options = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
     let producer = Producer::new(cluster, options)?;
     let record = Record::new(partition.topic.clone(), vec![0; LINE_BYTES]);
@@ -180,7 +180,7 @@ async fn write_through(world: &World, broker: NodeId, partition: &TopicPartition
 async fn coordinators_of(world: &World, brokers: &[NodeId], group: &str) -> Result<Vec<NodeId>> {
     let wanted = OffsetFetchRequestGroup::default().with_group_id(text(group).into());
     let request = OffsetFetchRequest::default().with_groups(vec![wanted]);
-    let options = world.options(brokers.to_vec(), 1, PATIENCE);
+    let options = world.options(brokers.to_vec(), 1, TIMEOUT);
     let mut coordinators = Vec::new();
     for (broker, address) in brokers.iter().zip(&options.bootstrap) {
         let connector = &*options.platform.connector;

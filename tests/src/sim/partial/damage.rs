@@ -19,7 +19,7 @@ use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::journal;
 use tokio::time::sleep;
 
-use super::stage::{PATIENCE, Stage};
+use super::stage::{Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{Broker, Controller};
 
@@ -156,13 +156,13 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     if moment == Moment::Running {
         stage.read(&of).await?;
     }
-    stage.write(&of, (2, 300), PATIENCE).await?;
+    stage.write(&of, (2, 300), TIMEOUT).await?;
     stage.elect_preferred(&of).await?;
     ensure!(
         stage.read(&of).await? == stage.acknowledged[&of],
         "aborted or deleted records are visible"
     );
-    stage.write(&of, (2, 300), PATIENCE).await?;
+    stage.write(&of, (2, 300), TIMEOUT).await?;
     stage.converge(&of).await
 }
 
@@ -231,11 +231,11 @@ async fn fill(
 ) -> Result<Files> {
     let mut older = Files::new();
     for round in 0..3 {
-        stage.write(of, (3, 300), PATIENCE).await?;
+        stage.write(of, (3, 300), TIMEOUT).await?;
         aborter.write(stage, of).await?;
         older = files(stage, of)?.into_iter().chain(older).collect();
         aborter.write(stage, of).await?;
-        stage.write(of, (3, 300), PATIENCE).await?;
+        stage.write(of, (3, 300), TIMEOUT).await?;
         if round == 0 {
             stage.acknowledged.entry(of.clone()).or_default().pop_first();
             stage.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;

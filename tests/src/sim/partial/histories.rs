@@ -11,7 +11,7 @@ use storage::disk::Work;
 use tokio::time::sleep;
 
 use super::damage::damage_oldest_segment;
-use super::stage::{PATIENCE, PROMPTLY, SESSION, Stage};
+use super::stage::{PROMPTLY, SESSION, Stage, TIMEOUT};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
 use crate::sim::saved::SavedLogs;
@@ -52,23 +52,23 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
 
 async fn empty_log(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let of = stage.create(topic, BOTH).await?;
-    stage.write(&of, (2, 100), PATIENCE).await?;
+    stage.write(&of, (2, 100), TIMEOUT).await?;
     let kept = stage.acknowledged.clone();
     stage.node(SECOND).stop().await;
-    stage.write(&of, (10, 100), PATIENCE).await?;
+    stage.write(&of, (10, 100), TIMEOUT).await?;
     stage.admin().delete_records(&[(of.clone(), None)].into()).await?;
     stage.node(FIRST).stop().await;
     stage.node(SECOND).start().await;
     stage.admin().elect_leaders(Election::Unclean, Some(std::slice::from_ref(&of))).await?;
     stage.acknowledged = kept;
     let count = stage.rng.random_range(1..20);
-    stage.write(&of, (count, 100), PATIENCE).await?;
+    stage.write(&of, (count, 100), TIMEOUT).await?;
     return_and_lead(stage, &of).await
 }
 
 async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let of = stage.create(topic.config("write.caching", "true"), BOTH).await?;
-    stage.write(&of, (20, 1_000), PATIENCE).await?;
+    stage.write(&of, (20, 1_000), TIMEOUT).await?;
     let synced = SavedLogs::default().read(&stage.world, FIRST, &of).0.end();
     ensure!(synced < Some(Offset(10)), "the leader syncs each append despite write.caching");
     stage.node(SECOND).stop().await;
@@ -86,7 +86,7 @@ async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
 
 /// Checks that a new `flush.ms` also applies to the records that a topic with `write.caching` already has.
 async fn flush_when_idle(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
-    stage.write(of, (5, 100), PATIENCE).await?;
+    stage.write(of, (5, 100), TIMEOUT).await?;
     let last = stage.read(of).await?.pop_last().map(|(offset, _)| offset);
     let change = [("flush.ms".to_owned(), ConfigChange::Set("1".to_owned()))];
     stage.admin().alter_configs(&Resource::Topic(of.topic.to_string()), &change, false).await?;
@@ -116,7 +116,7 @@ async fn missed_tombstone(stage: &mut Stage, topic: NewTopic) -> Result<()> {
 /// Writes for long enough that a tombstone expires.
 async fn write_slowly(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     for _ in 0..10 {
-        stage.write(of, (1, 100), PATIENCE).await?;
+        stage.write(of, (1, 100), TIMEOUT).await?;
         sleep(Duration::from_secs(1)).await;
     }
     Ok(())
@@ -124,7 +124,7 @@ async fn write_slowly(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
 
 async fn start_inside_batch(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let of = stage.create(topic, BOTH).await?;
-    stage.write(&of, (2, 100), PATIENCE).await?;
+    stage.write(&of, (2, 100), TIMEOUT).await?;
     let way = Way::to_port(&stage.world.host(FIRST), &stage.world.host(SECOND), PORT);
     stage.world.network.trouble(&[way], Trouble::Silence);
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
@@ -148,7 +148,7 @@ async fn start_inside_batch(stage: &mut Stage, topic: NewTopic) -> Result<()> {
 
 async fn restart_below_minimum(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let of = stage.create(topic, BOTH).await?;
-    stage.write(&of, (5, 100), PATIENCE).await?;
+    stage.write(&of, (5, 100), TIMEOUT).await?;
     stage.node(SECOND).stop().await;
     sleep(Duration::from_millis(500)).await;
     stage.node(FIRST).die(Crash::Killed);
@@ -158,7 +158,7 @@ async fn restart_below_minimum(stage: &mut Stage, topic: NewTopic) -> Result<()>
 
 async fn damaged_coordinator(stage: &mut Stage, first: NewTopic) -> Result<()> {
     for new in [first, NewTopic::new("other")] {
-        stage.commit(&stage.create(new, BOTH).await?, PATIENCE).await?;
+        stage.commit(&stage.create(new, BOTH).await?, TIMEOUT).await?;
         sleep(Duration::from_secs(1)).await;
     }
     let committed = stage.committed().await?;
@@ -176,7 +176,7 @@ async fn shutdown_before_removal(stage: &mut Stage, new: NewTopic) -> Result<()>
     let other = NewTopic { assignment: vec![BOTH.to_vec(); 30], ..NewTopic::new("other") };
     stage.admin().create_topics(&[other], false).await?;
     let of = stage.create(new.config("write.caching", "true"), BOTH).await?;
-    stage.write(&of, (20, 1_000), PATIENCE).await?;
+    stage.write(&of, (20, 1_000), TIMEOUT).await?;
     // The removal of the other topic takes seconds, and delays that of the replica.
     stage.world.disk(SECOND).set_latency(Work::Sync, Duration::from_millis(100));
     stage.admin().delete_topics(&[topic("other")]).await?;
@@ -194,7 +194,7 @@ async fn shutdown_before_removal(stage: &mut Stage, new: NewTopic) -> Result<()>
 /// Starts the stopped broker, and checks that the first one has all records when it leads.
 async fn return_and_lead(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     stage.start_stopped().await?;
-    stage.write(of, (2, 100), PATIENCE).await?;
+    stage.write(of, (2, 100), TIMEOUT).await?;
     stage.elect_preferred(of).await?;
     stage.read(of).await.map(drop)
 }

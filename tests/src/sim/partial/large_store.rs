@@ -23,7 +23,7 @@ use storage::remote::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::backups::recovery::{claim, new_machines};
-use super::stage::{PATIENCE, Stage};
+use super::stage::{Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::{Paging, StoreFault};
@@ -162,7 +162,7 @@ async fn read_old_offset(stage: &Stage) -> Result<Duration> {
             }
         }
     };
-    ensure!(timeout(PATIENCE, first).await?? == offset, "the consumer gets another record");
+    ensure!(timeout(TIMEOUT, first).await?? == offset, "the consumer gets another record");
     Ok(began.elapsed())
 }
 
@@ -184,7 +184,7 @@ async fn await_collections(stage: &mut Stage) -> Result<u32> {
                 Instant::now() < limit,
                 "garbage collection {garbage_collection} does not finish"
             );
-            stage.write(&live, (1, 100), PATIENCE).await?;
+            stage.write(&live, (1, 100), TIMEOUT).await?;
             peak = peak.max(resident_megabytes()?);
             sleep(Duration::from_secs(5)).await;
         }

@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 
 use super::backups::recovery::new_machines;
 use super::losses::{any_node, halt};
-use super::stage::{PATIENCE, Stage};
+use super::stage::{Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::{Paging, StoreFault};
@@ -77,7 +77,7 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     for _ in 0..2 {
         for of in &partitions {
             let count = stage.rng.random_range(5..25);
-            stage.write(of, (count, RECORD_BYTES), PATIENCE).await?;
+            stage.write(of, (count, RECORD_BYTES), TIMEOUT).await?;
         }
         await_good_backup(stage, &partitions).await?;
         Box::pin(strike(stage, harm, &partitions)).await?;
@@ -182,7 +182,7 @@ async fn strike_while_a_follower_is_down(
 ) -> Result<()> {
     let tiered = &partitions[0];
     let count = stage.rng.random_range(20..40);
-    stage.write(tiered, (count, RECORD_BYTES), PATIENCE).await?;
+    stage.write(tiered, (count, RECORD_BYTES), TIMEOUT).await?;
     stage.converge(tiered).await?;
     // A follower uses only the records that it knows to be committed, so its high watermark must reach the disk.
     sleep(Duration::from_secs(15)).await;
@@ -194,7 +194,7 @@ async fn strike_while_a_follower_is_down(
     halt(stage, follower).await;
     if stage.rng.random() {
         // The follower's log then ends before the leader's begins.
-        stage.write(tiered, (10, RECORD_BYTES), PATIENCE).await?;
+        stage.write(tiered, (10, RECORD_BYTES), TIMEOUT).await?;
     }
     offload(stage, tiered).await?;
 
@@ -243,7 +243,7 @@ fn local_offsets(stage: &mut Stage, of: &TopicPartition) -> Option<(Offset, Offs
 /// Lowers the local retention until all records have left the disks.
 async fn offload(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     set_local_retention(stage, of, "1").await?;
-    let limit = Instant::now() + 2 * PATIENCE;
+    let limit = Instant::now() + 2 * TIMEOUT;
     while local_offsets(stage, of).is_none_or(|(start, end)| start < end) {
         ensure!(Instant::now() < limit, "{of} keeps its local records");
         sleep(Duration::from_millis(300)).await;
@@ -283,7 +283,7 @@ async fn verify(stage: &Stage, name: &BackupName) -> Result<Source> {
 
 /// Waits until each backup is shown as it is. That takes one garbage collection.
 async fn await_truth(stage: &Stage) -> Result<()> {
-    let limit = Instant::now() + PATIENCE;
+    let limit = Instant::now() + TIMEOUT;
     loop {
         sleep(Duration::from_secs(4)).await;
         let Err(error) = Box::pin(check_truth(stage)).await else { return Ok(()) };
@@ -308,7 +308,7 @@ async fn check_truth(stage: &Stage) -> Result<()> {
 
 /// Waits until the newest backup that is shown as good is intact, and has all records.
 async fn await_good_backup(stage: &Stage, partitions: &[TopicPartition]) -> Result<()> {
-    let limit = Instant::now() + PATIENCE;
+    let limit = Instant::now() + TIMEOUT;
     loop {
         sleep(Duration::from_secs(2)).await;
         let Err(error) = Box::pin(check_newest(stage, partitions)).await else { return Ok(()) };

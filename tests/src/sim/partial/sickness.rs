@@ -11,7 +11,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use tokio::time::sleep;
 
-use super::stage::{PATIENCE, PROMPTLY, SESSION, Stage};
+use super::stage::{PROMPTLY, SESSION, Stage, TIMEOUT};
 use crate::sim::network::{Trouble, Way};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{self, Both, Broker};
@@ -64,7 +64,7 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let apart = stage.create(NewTopic::new("apart"), &healthy[..2]).await?;
     let mut all = create_around(stage, "before", sick, &healthy).await?;
     all.push(apart.clone());
-    assert_serving(stage, &all, PATIENCE).await?;
+    assert_serving(stage, &all, TIMEOUT).await?;
     let before = stage.partition(&apart);
 
     sleep(Duration::from_millis(stage.rng.random_range(0..3_000))).await;

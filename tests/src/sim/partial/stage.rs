@@ -33,7 +33,7 @@ use crate::sim::world::World;
 /// The default of `broker.session.timeout.ms`.
 pub(super) const SESSION: Duration = Duration::from_secs(9);
 /// The time limit for a step whose duration is not promised.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for a request to a cluster that serves.
 pub(super) const PROMPTLY: Duration = Duration::from_secs(4);
 /// One group for each coordinator.
@@ -155,7 +155,7 @@ impl Stage {
         what: &str,
         is_met: impl Fn(&Partition) -> bool,
     ) -> Result<()> {
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while !is_met(&self.partition(of)) {
             ensure!(Instant::now() < limit, "{of} never gets {what}: {:?}", self.partition(of));
             sleep(Duration::from_millis(100)).await;
@@ -214,7 +214,7 @@ impl Stage {
         let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
         let mut consumer = Consumer::new(self.world.cluster_without(self.avoided), options);
         consumer.assign([of.clone()]);
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while found.keys().next_back() < expected.keys().next_back() && Instant::now() < limit {
             let records = consumer.poll(Duration::from_secs(1)).await.context("read")?;
             found.extend(records.into_iter().map(|record| (record.offset, record.value)));
@@ -227,7 +227,7 @@ impl Stage {
     /// Makes the first replica the leader, once all replicas are in sync.
     pub(super) async fn elect_preferred(&self, of: &TopicPartition) -> Result<()> {
         self.until(of, "a full ISR", |now| now.isr.len() == now.replicas.len()).await?;
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while self.partition(of).leader != Some(self.partition(of).replicas[0]) {
             ensure!(Instant::now() < limit, "no preferred leader: {:?}", self.partition(of));
             let only = std::slice::from_ref(of);

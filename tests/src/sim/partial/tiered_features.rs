@@ -14,7 +14,7 @@ use storage::remote::RemoteLog;
 use tokio::time::{Instant, sleep};
 
 use super::losses::press;
-use super::stage::{PATIENCE, PROMPTLY, Stage};
+use super::stage::{PROMPTLY, Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::StoreFault;
@@ -172,7 +172,7 @@ impl<'a> Scene<'a> {
         let deleted = self.fill_trash().await?;
         self.upload().await?;
         self.write(1, 100).await?;
-        sleep(PATIENCE).await;
+        sleep(TIMEOUT).await;
         self.press_until(&[1, 2, 3], || self.has_offloaded()).await?;
         sleep(4 * PROMPTLY).await;
         ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
@@ -184,7 +184,7 @@ impl<'a> Scene<'a> {
         let remote_segments = self.stage.world.bucket.objects("remote-segments/");
         let (key, content) = remote_segments.into_iter().next().context("no remote segment")?;
         self.stage.world.bucket.apply(|objects| objects.remove(&key));
-        sleep(PATIENCE).await;
+        sleep(TIMEOUT).await;
         self.offload_all().await?;
         let is_repaired =
             self.stage.world.bucket.objects("remote-segments/").contains(&(key, content));
@@ -197,7 +197,7 @@ impl<'a> Scene<'a> {
         self.offload_all().await?;
         self.set("retention.topic.bytes", &(RECORD_BYTES * 25 / 2).to_string()).await?;
         self.until("the budget applies", || self.remote().start > Offset::ZERO).await?;
-        sleep(PATIENCE).await;
+        sleep(TIMEOUT).await;
         let start = self.remote().start;
         ensure!(start == Offset(12), "a budget of 12.5 records keeps those from {start} on");
         let values = self.stage.acknowledged.entry(self.of.clone()).or_default();
@@ -232,7 +232,7 @@ impl<'a> Scene<'a> {
         self.upload().await?;
         self.stage.world.bucket.fail(StoreFault::Unmounted, HOUR);
         // A broker looks for its backups once a minute.
-        sleep(PATIENCE + PROMPTLY).await;
+        sleep(TIMEOUT + PROMPTLY).await;
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
         ensure!(!self.has_offloaded(), "records leave the disk although the bucket looks empty");
@@ -250,7 +250,7 @@ impl<'a> Scene<'a> {
         ensure!(!self.has_offloaded(), "records leave the disk although reads are refused");
         self.stage.crash_all(Crash::Killed);
         self.stage.start_stopped().await?;
-        sleep(PATIENCE).await;
+        sleep(TIMEOUT).await;
         ensure!(!self.has_offloaded(), "a new process trusts a store that it cannot read");
         self.stage.world.bucket.heal();
         self.offload_all().await
@@ -297,9 +297,9 @@ impl<'a> Scene<'a> {
         let mut worker = self.worker(&settings).await?;
         let delivery = receive(&mut worker).await?.remove(0);
         self.offload_all().await?;
-        self.stage.world.bucket.fail(StoreFault::Refuses, PATIENCE);
+        self.stage.world.bucket.fail(StoreFault::Refuses, TIMEOUT);
         worker.acknowledge(&delivery, Verdict::Reject);
-        worker.poll(PATIENCE + PROMPTLY).await?;
+        worker.poll(TIMEOUT + PROMPTLY).await?;
         // The letter must have the value of its record.
         let letter = [(Offset::ZERO, delivery.record.value)].into();
         self.stage.acknowledged.insert(letters.clone(), letter);
@@ -325,7 +325,7 @@ impl<'a> Scene<'a> {
     }
 
     async fn write(&mut self, count: usize, bytes: usize) -> Result<()> {
-        Box::pin(self.stage.write(&self.of, (count, bytes), PATIENCE)).await
+        Box::pin(self.stage.write(&self.of, (count, bytes), TIMEOUT)).await
     }
 
     /// Writes records, and waits until the store has two segments of them.
@@ -357,7 +357,7 @@ impl<'a> Scene<'a> {
             .stage
             .create(NewTopic::new("old").config("remote.backup.enable", "false"), &brokers)
             .await?;
-        Box::pin(self.stage.write(&of, (5, RECORD_BYTES), PATIENCE)).await?;
+        Box::pin(self.stage.write(&of, (5, RECORD_BYTES), TIMEOUT)).await?;
         let id = self.stage.world.metadata.image().topic("old").context("no such topic")?.id;
         self.stage.admin().delete_topics(&[of.topic]).await?;
         Ok(id)
@@ -365,7 +365,7 @@ impl<'a> Scene<'a> {
 
     /// Keeps some disks under slight pressure until a condition is met.
     async fn press_until(&self, victims: &[i32], is_met: impl Fn() -> bool) -> Result<()> {
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while !is_met() {
             ensure!(Instant::now() < limit, "the pressure frees nothing: {:?}", self.replicas());
             victims.iter().try_for_each(|id| press(self.stage, NodeId(*id)))?;
@@ -394,7 +394,7 @@ impl<'a> Scene<'a> {
 
     /// Checks a condition each millisecond, so that the next step has not followed when it is met.
     async fn until(&self, what: &str, is_met: impl Fn() -> bool) -> Result<()> {
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         while !is_met() {
             ensure!(
                 Instant::now() < limit,
@@ -441,7 +441,7 @@ impl<'a> Scene<'a> {
 
 /// Polls until there are deliveries.
 async fn receive(worker: &mut ShareConsumer) -> Result<Vec<Delivery>> {
-    let deliveries = worker.poll(PATIENCE).await?;
+    let deliveries = worker.poll(TIMEOUT).await?;
     ensure!(!deliveries.is_empty(), "the share group gets no records");
     Ok(deliveries)
 }

@@ -12,7 +12,7 @@ use rand::RngExt;
 use storage::disk::Disk;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{PATIENCE, PROMPTLY, Stage, Values};
+use super::stage::{PROMPTLY, Stage, TIMEOUT, Values};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::topics::topic;
@@ -100,7 +100,7 @@ async fn fill(stage: &mut Stage) -> Result<Original> {
         .config("retention.ms", "123456789")
         .config("min.insync.replicas", "1");
     let of = stage.create(new, &stage.world.shape.brokers()).await?;
-    stage.write(&of, (20, 1_000), PATIENCE).await?;
+    stage.write(&of, (20, 1_000), TIMEOUT).await?;
     let admin = stage.admin();
     admin
         .delete_records(&[(of.clone(), Some(START))].into())
@@ -142,7 +142,7 @@ async fn check(stage: &mut Stage, original: &Original, name: &str) -> Result<()>
     stage.until(&of, "a leader", |now| now.leader.is_some()).await?;
     ensure!(stage.read(&of).await? == values, "deleted records have returned");
     ensure!(committed(stage, &of).await? == Some(COMMITTED), "the group has lost its offset");
-    stage.write(&of, (2, 100), PATIENCE).await?;
+    stage.write(&of, (2, 100), TIMEOUT).await?;
     stage.converge(&of).await
 }
 
@@ -181,7 +181,7 @@ async fn recreated(stage: &mut Stage, original: &Original, is_one_down: bool) ->
     delete(stage).await?;
     let values = stage.acknowledged.remove(&original.of).unwrap_or_default();
     let new = stage.create(NewTopic::new("logs"), &stage.world.shape.brokers()).await?;
-    stage.write(&new, (5, 100), PATIENCE).await?;
+    stage.write(&new, (5, 100), TIMEOUT).await?;
     ensure!(committed(stage, &new).await?.is_none(), "the new topic has inherited an offset");
     let refused = stage.admin().undelete_topic(original.id, "logs").await;
     ensure!(
@@ -209,7 +209,7 @@ async fn spoiled_leader(stage: &mut Stage, original: &Original, is_restored: boo
         undelete(stage, original, "logs").await?;
     }
     stage.elect_preferred(&original.of).await?;
-    stage.write(&original.of, (5, 100), PATIENCE).await?;
+    stage.write(&original.of, (5, 100), TIMEOUT).await?;
     delete(stage).await?;
     stage.crash_all(Crash::Killed);
     let (dirs, spoiled) = (Vec::from_iter(stage.world.shape.dirs()), folders(stage, LEADER));
@@ -219,7 +219,7 @@ async fn spoiled_leader(stage: &mut Stage, original: &Original, is_restored: boo
         false => spoiled.iter().for_each(|folder| leader.disk.restore(folder, None)),
     }
     stage.start_stopped().await?;
-    // The others take longer to bring their copies back than a replica in doubt waits for them.
+    // The others take longer to bring their copies back than an unverified replica waits for them.
     [2, 3].map(NodeId).iter().for_each(|id| {
         stage.world.disk(*id).set_latency(storage::disk::Work::Sync, Duration::from_millis(700))
     });
@@ -239,7 +239,7 @@ async fn no_copy(stage: &mut Stage, original: &Original) -> Result<()> {
     }
     stage.start_stopped().await?;
     stage.admin().undelete_topic(original.id, "logs").await?;
-    sleep(PATIENCE).await;
+    sleep(TIMEOUT).await;
     let (of, partition) = (&original.of, stage.partition(&original.of));
     ensure!(
         partition.leader.is_none() && partition.isr.is_empty(),
@@ -247,7 +247,7 @@ async fn no_copy(stage: &mut Stage, original: &Original) -> Result<()> {
     );
     stage.admin().elect_leaders(Election::Unclean, Some(std::slice::from_ref(of))).await?;
     stage.acknowledged.clear();
-    stage.write(of, (2, 100), PATIENCE).await
+    stage.write(of, (2, 100), TIMEOUT).await
 }
 
 async fn power_cuts(stage: &mut Stage, original: &Original) -> Result<()> {
@@ -281,7 +281,7 @@ async fn grace_period_ends(stage: &mut Stage, original: &Original) -> Result<()>
     tokio::time::sleep_until(deleted_at + Duration::from_secs(28)).await;
     ensure!(stage.admin().deleted_topics().await?.len() == 1, "the topic is purged early");
     stage.node(LEADER).set_clock(0);
-    let limit = Instant::now() + 15 * PATIENCE;
+    let limit = Instant::now() + 15 * TIMEOUT;
     while stage.world.shape.brokers().into_iter().any(|id| !folders(stage, id).is_empty()) {
         ensure!(Instant::now() < limit, "files remain");
         sleep(PROMPTLY).await;
@@ -296,7 +296,7 @@ async fn grace_period_ends(stage: &mut Stage, original: &Original) -> Result<()>
 
 async fn full_disks(stage: &mut Stage, original: &Original) -> Result<()> {
     let other = stage.create(NewTopic::new("other"), &stage.world.shape.brokers()).await?;
-    stage.write(&original.of, (40, 200_000), PATIENCE).await?;
+    stage.write(&original.of, (40, 200_000), TIMEOUT).await?;
     for id in stage.world.shape.brokers() {
         stage.world.disk(id).set_capacity(Some(stage.world.disk(id).bytes() + 900_000));
     }

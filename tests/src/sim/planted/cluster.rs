@@ -154,7 +154,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a leader assumes that an unanswered ISR proposal failed when a later one is rejected (was a real bug)",
         by: By::Replicas,
         file: "broker/engine/src/partition/in_sync.rs",
-        place: "let is_in_doubt = «proposal.is_in_doubt»;",
+        place: "let is_unverified = «proposal.is_unverified»;",
         wrong: "false",
     },
     Planted {

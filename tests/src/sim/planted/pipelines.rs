@@ -11,7 +11,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "Some(wanted.min(last_stable))",
     },
     Planted {
-        fault: "a disk under pressure goes by a clock that is in doubt",
+        fault: "a disk under pressure goes by a clock that is unverified",
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
         place: "lacks_headroom, ..«self.circumstances(hosted, config)» }",

@@ -73,9 +73,9 @@ pub(super) const FAULTS_OF_RULES: &[Planted] = &[
     Planted {
         fault: "the letter of a record that fits only compressed has no content (was a real bug)",
         by: By::Queues,
-        file: "broker/server/src/queues/letter_batch.rs",
+        file: "broker/server/src/queues/dead_letter_batch.rs",
         place: "«content.and_then(Result::ok)».map(parts)",
-        wrong: "content.and_then(Result::ok).filter(|it| len(&it.value) <= terms.batch.1)",
+        wrong: "content.and_then(Result::ok).filter(|it| len(&it.value) <= size_limits.batch.1)",
     },
     Planted {
         fault: "the records of a session that ends have no backoff (was a real bug)",

@@ -240,7 +240,7 @@ impl World {
         let process = self.node(id).process.as_mut()?;
         process.fetch = None;
         let unanswered = std::mem::take(&mut process.sent).into_values();
-        process.open.extend(unanswered.map(|one| IsrProposal { is_in_doubt: true, ..one }));
+        process.open.extend(unanswered.map(|one| IsrProposal { is_unverified: true, ..one }));
         Some(format!("broker {id}"))
     }
 }

@@ -45,8 +45,8 @@ fn kcat_logs_in() {
         Refusals { stranger: "SASL authentication error", forbidden: "authorization failed" };
     connects(MECHANISMS, &words, |way, password, topic| {
         // By default, kcat would retry for five minutes.
-        let patience = "message.timeout.ms=3000";
-        kcat(way, password, &["-P", "-t", topic, "-X", patience, "-l", &file])?;
+        let max_wait = "message.timeout.ms=3000";
+        kcat(way, password, &["-P", "-t", topic, "-X", max_wait, "-l", &file])?;
         let from = "auto.offset.reset=earliest";
         let read = kcat(way, password, &["-G", topic, "-q", "-c", "3", "-X", from, topic])?;
         let mut lines: Vec<&str> = read.lines().collect();

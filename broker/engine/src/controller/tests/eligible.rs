@@ -65,7 +65,7 @@ fn an_eligible_replica_may_lead_when_the_last_in_sync_replica_is_gone() {
 #[test]
 fn an_eligible_replica_replaces_a_leader_that_cannot_serve_but_not_a_full_one() {
     for (condition, leader) in
-        [(Condition::Full, 1), (Condition::InDoubt, 3), (Condition::Failed, 3)]
+        [(Condition::Full, 1), (Condition::Unverified, 3), (Condition::Failed, 3)]
     {
         let mut harness = wants_two();
         (2..=3).for_each(|id| dies(&mut harness, id));

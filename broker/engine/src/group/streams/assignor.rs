@@ -19,7 +19,7 @@ use crate::group::overlay::Overlay;
 /// The end offset of a changelog that a member has not read yet.
 const UNKNOWN_OFFSET: i64 = i64::MAX;
 
-struct Seat<'a> {
+struct MemberState<'a> {
     id: &'a MemberId,
     process: &'a StrBytes,
     /// The changelog offsets that the member has restored, and their ends.
@@ -28,7 +28,7 @@ struct Seat<'a> {
     after: Roles,
 }
 
-impl Seat<'_> {
+impl MemberState<'_> {
     fn lag(&self, task: &Task) -> Option<i64> {
         lag(self.offsets?, task)
     }
@@ -53,9 +53,9 @@ pub(super) fn assign(
     is_overdue: bool,
 ) -> BTreeMap<MemberId, Roles> {
     let is_current = |epoch| group.work.as_ref().is_some_and(|topology| topology.epoch == epoch);
-    let mut seats: Vec<_> =
+    let mut member_states: Vec<_> =
         (group.members.iter().filter(|(_, member)| is_current(member.topology_epoch)))
-            .map(|(id, member)| Seat {
+            .map(|(id, member)| MemberState {
                 id,
                 process: &member.process_id,
                 offsets: offsets.get(id),
@@ -64,73 +64,88 @@ pub(super) fn assign(
             })
             .collect();
     let tasks = layout.all_tasks();
-    if !seats.is_empty() {
-        let owners: BTreeMap<Task, usize> = seats
+    if !member_states.is_empty() {
+        let owners: BTreeMap<Task, usize> = member_states
             .iter()
             .enumerate()
-            .flat_map(|(at, seat)| seat.before[ACTIVE].iter().map(move |task| (task.clone(), at)))
+            .flat_map(|(at, state_of_member)| {
+                state_of_member.before[ACTIVE].iter().map(move |task| (task.clone(), at))
+            })
             .collect();
-        let processes = loads(&seats);
+        let processes = loads(&member_states);
         let mut warmups = settings.warmups_max;
-        for (task, to) in place_active(&mut seats, &tasks) {
-            let is_warm = seats[to]
+        for (task, to) in place_active(&mut member_states, &tasks) {
+            let is_warm = member_states[to]
                 .lag(&task)
-                .map_or(is_overdue && seats[to].before[WARMUP].contains(&task), |lag| {
+                .map_or(is_overdue && member_states[to].before[WARMUP].contains(&task), |lag| {
                     lag <= settings.recovery_lag_max
                 });
             // A member that reports no offsets would never count as warm.
-            let can_warm_up =
-                settings.warmups_max > 0 && tasks[&task] && seats[to].offsets.is_some() && !is_warm;
+            let can_warm_up = settings.warmups_max > 0
+                && tasks[&task]
+                && member_states[to].offsets.is_some()
+                && !is_warm;
             if let Some(from) = owners
                 .get(&task)
                 .copied()
                 .filter(|from| can_warm_up && processes.process(*from) != processes.process(to))
             {
-                seats[to].after[ACTIVE].remove(&task);
-                seats[to].after[WARMUP].extend((warmups > 0).then(|| task.clone()));
+                member_states[to].after[ACTIVE].remove(&task);
+                member_states[to].after[WARMUP].extend((warmups > 0).then(|| task.clone()));
                 warmups = warmups.saturating_sub(1);
-                seats[from].after[ACTIVE].insert(task);
+                member_states[from].after[ACTIVE].insert(task);
             }
         }
         let stateful = tasks.iter().filter(|(_, has_state)| **has_state);
-        place_standbys(&mut seats, stateful.map(|(task, _)| task), settings.standbys);
+        place_standbys(&mut member_states, stateful.map(|(task, _)| task), settings.standbys);
     }
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id.clone(), Roles::default())).collect();
-    targets.extend(seats.into_iter().map(|seat| (seat.id.clone(), seat.after)));
+    targets.extend(
+        member_states
+            .into_iter()
+            .map(|state_of_member| (state_of_member.id.clone(), state_of_member.after)),
+    );
     targets
 }
 
 /// Gives each task to a member, so that their numbers differ by at most one. Returns the tasks with a new owner, those first that it has
 /// begun to warm up.
-fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Task, usize)> {
-    let (least, mut extra) = (tasks.len() / seats.len(), tasks.len() % seats.len());
-    let warming: BTreeSet<Task> =
-        seats.iter().flat_map(|seat| seat.before[WARMUP].clone()).collect();
+fn place_active(
+    member_states: &mut [MemberState<'_>],
+    tasks: &BTreeMap<Task, bool>,
+) -> Vec<(Task, usize)> {
+    let (least, mut extra) = (tasks.len() / member_states.len(), tasks.len() % member_states.len());
+    let warming: BTreeSet<Task> = member_states
+        .iter()
+        .flat_map(|state_of_member| state_of_member.before[WARMUP].clone())
+        .collect();
     let mut free: BTreeSet<&Task> = tasks.keys().collect();
-    for seat in seats.iter_mut() {
-        let mut own = Vec::from_iter(seat.before[ACTIVE].iter().filter(|task| free.contains(task)));
+    for state_of_member in member_states.iter_mut() {
+        let mut own = Vec::from_iter(
+            state_of_member.before[ACTIVE].iter().filter(|task| free.contains(task)),
+        );
         // Sorting by partition keeps a part of each subtopology.
         own.sort_by_key(|task| (warming.contains(*task), task.1));
         own.truncate(least + usize::from(extra > 0));
         extra -= usize::from(own.len() > least);
         own.iter().for_each(|task| _ = free.remove(*task));
-        seat.after[ACTIVE].extend(own.into_iter().cloned());
+        state_of_member.after[ACTIVE].extend(own.into_iter().cloned());
     }
     let mut free = Vec::from_iter(free);
     free.sort_by_key(|task| (!warming.contains(*task), !tasks[*task]));
-    let near = holders(seats, |seat| {
-        let restored = seat.offsets.into_iter().flat_map(|[restored, _]| restored);
+    let near = holders(member_states, |state_of_member| {
+        let restored = state_of_member.offsets.into_iter().flat_map(|[restored, _]| restored);
         let restored = restored.map(|it| (it.subtopology_id.clone(), it.partition));
-        seat.before.iter().flatten().cloned().chain(restored).collect()
+        state_of_member.before.iter().flatten().cloned().chain(restored).collect()
     });
-    let mut loads = loads(seats);
+    let mut loads = loads(member_states);
     let mut place = |task: &Task| {
         let has_headroom = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
         let nearness = |at: &usize| {
-            let (seat, lag) = (&seats[*at], seats[*at].lag(task));
+            let (state_of_member, lag) = (&member_states[*at], member_states[*at].lag(task));
             let [_, has_standby, has_warmup] =
-                seat.before.each_ref().map(|tasks| tasks.contains(task));
+                state_of_member.before.each_ref().map(|tasks| tasks.contains(task));
             (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), loads.load(*at), *at)
         };
         let at = (near.get(task).into_iter().flatten().copied())
@@ -138,7 +153,7 @@ fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Ta
             .filter(has_headroom)
             .min_by_key(nearness)
             .expect("the shares add up to all tasks");
-        seats[at].after[ACTIVE].insert(task.clone());
+        member_states[at].after[ACTIVE].insert(task.clone());
         loads.add(at);
         extra -= usize::from(loads.load(at) > least);
         (task.clone(), at)
@@ -147,10 +162,18 @@ fn place_active(seats: &mut [Seat<'_>], tasks: &BTreeMap<Task, bool>) -> Vec<(Ta
 }
 
 /// Places the standbys of each task in processes that do not have it, preferably with members that had it.
-fn place_standbys<'a>(seats: &mut [Seat<'_>], tasks: impl Iterator<Item = &'a Task>, count: usize) {
-    let had = holders(seats, |seat| seat.before.iter().flatten().cloned().collect());
-    let have = holders(seats, |seat| seat.after.iter().flatten().cloned().collect());
-    let mut loads = loads(seats);
+fn place_standbys<'a>(
+    member_states: &mut [MemberState<'_>],
+    tasks: impl Iterator<Item = &'a Task>,
+    count: usize,
+) {
+    let had = holders(member_states, |state_of_member| {
+        state_of_member.before.iter().flatten().cloned().collect()
+    });
+    let have = holders(member_states, |state_of_member| {
+        state_of_member.after.iter().flatten().cloned().collect()
+    });
+    let mut loads = loads(member_states);
     for task in tasks {
         let mut taken = BTreeSet::from_iter(have[task].iter().map(|at| loads.process(*at)));
         for _ in 0..count {
@@ -158,7 +181,7 @@ fn place_standbys<'a>(seats: &mut [Seat<'_>], tasks: impl Iterator<Item = &'a Ta
             let former = former.filter(|at| !taken.contains(&loads.process(*at)));
             let best = former.min_by_key(|at| loads.load(*at)).or_else(|| loads.lightest(&taken));
             let Some(at) = best else { break };
-            seats[at].after[STANDBY].insert(task.clone());
+            member_states[at].after[STANDBY].insert(task.clone());
             taken.insert(loads.process(at));
             loads.add(at);
         }
@@ -167,18 +190,22 @@ fn place_standbys<'a>(seats: &mut [Seat<'_>], tasks: impl Iterator<Item = &'a Ta
 
 /// Returns the members that `tasks` lists each task for, in ascending order.
 fn holders(
-    seats: &[Seat<'_>],
-    tasks: impl Fn(&Seat<'_>) -> Vec<Task>,
+    member_states: &[MemberState<'_>],
+    tasks: impl Fn(&MemberState<'_>) -> Vec<Task>,
 ) -> BTreeMap<Task, Vec<usize>> {
     let mut holders = BTreeMap::<_, Vec<_>>::new();
-    for (at, seat) in seats.iter().enumerate() {
-        tasks(seat).into_iter().for_each(|task| holders.entry(task).or_default().push(at));
+    for (at, state_of_member) in member_states.iter().enumerate() {
+        tasks(state_of_member)
+            .into_iter()
+            .for_each(|task| holders.entry(task).or_default().push(at));
     }
     holders
 }
 
-fn loads(seats: &[Seat<'_>]) -> Loads {
-    Loads::new(seats.iter().map(|seat| (seat.process, seat.after.iter().map(BTreeSet::len).sum())))
+fn loads(member_states: &[MemberState<'_>]) -> Loads {
+    Loads::new(member_states.iter().map(|state_of_member| {
+        (state_of_member.process, state_of_member.after.iter().map(BTreeSet::len).sum())
+    }))
 }
 
 #[cfg(test)]

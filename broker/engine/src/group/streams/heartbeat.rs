@@ -51,7 +51,7 @@ pub struct StreamsSettings {
     /// `streams.initial.rebalance.delay.ms`.
     pub initial_delay: Duration,
     /// The time after which a warm-up ends if its member has not reported a lag. It never reports one for an empty changelog.
-    pub patience: Duration,
+    pub max_wait: Duration,
 }
 
 /// The response to it.
@@ -399,7 +399,7 @@ fn assign(
     let warming = draft.targets.get(member).map(roles).unwrap_or_default();
     let is_overdue = now.zip(draft.target_epoch.as_ref()).is_some_and(|(now, target)| {
         u128::from(now.wall.get().abs_diff(target.assignment_timestamp))
-            > settings.patience.as_millis()
+            > settings.max_wait.as_millis()
     });
     let is_warm = warming[WARMUP].iter().any(|task| {
         let lag = offsets.get(member).and_then(|offsets| assignor::lag(offsets, task));

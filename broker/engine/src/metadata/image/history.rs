@@ -14,7 +14,7 @@ use protocol::ids::{
     TopicPartition,
 };
 
-use crate::machine::{Fate, Producer};
+use crate::machine::{Producer, TransactionOutcome};
 use crate::metadata::codec::structs;
 use crate::metadata::map::ChunkedMap;
 
@@ -83,9 +83,14 @@ impl History {
         self.markers.len()
     }
 
-    /// Returns the fate of a transaction that has been open in a partition since the leader epoch `began`, or `None` if it began after the
+    /// Returns the outcome of a transaction that has been open in a partition since the leader epoch `began`, or `None` if it began after the
     /// last undelete. If the history has forgotten the outcome, the transaction counts as aborted.
-    pub fn fate(&self, open: Producer, of: &TopicPartition, began: LeaderEpoch) -> Option<Fate> {
+    pub fn transaction_outcome(
+        &self,
+        open: Producer,
+        of: &TopicPartition,
+        began: LeaderEpoch,
+    ) -> Option<TransactionOutcome> {
         let first = (open.id, LeaderEpoch(began.get() + 1));
         let later = self.markers.iter_from(&first);
         let mut own = later.take_while(|((id, _), _)| *id == open.id).map(|(_, marker)| marker);
@@ -94,12 +99,16 @@ impl History {
             _ if began >= self.state.epoch => return None,
             Some(it) if it.epoch.checked_sub(it.bumps_epoch.into()) == Some(open.epoch.get()) => {
                 let outcome = if it.commits { Outcome::Commit } else { Outcome::Abort };
-                Fate::Ended(outcome, ProducerEpoch(it.epoch))
+                TransactionOutcome::Ended(outcome, ProducerEpoch(it.epoch))
             }
             None if began >= self.state.settled && self.markers.len() < MARKERS_MAX => {
-                if self.is_renamed(&of.topic) { Fate::Awaited } else { Fate::Continues }
+                if self.is_renamed(&of.topic) {
+                    TransactionOutcome::Awaited
+                } else {
+                    TransactionOutcome::Continues
+                }
             }
-            _ => Fate::Ended(Outcome::Abort, open.epoch),
+            _ => TransactionOutcome::Ended(Outcome::Abort, open.epoch),
         })
     }
 
@@ -144,15 +153,15 @@ mod tests {
         };
         let mut history = History::default();
         history.set_state(TrashState { epoch: LeaderEpoch(1), ..TrashState::default() });
-        let fate = |history: &History, id| {
-            history.fate(
+        let transaction_outcome = |history: &History, id| {
+            history.transaction_outcome(
                 Producer { id: ProducerId(id), epoch: ProducerEpoch(0) },
                 &of,
                 LeaderEpoch(0),
             )
         };
         let other = MARKERS_MAX as i64;
-        assert_eq!(fate(&history, other), Some(Fate::Continues));
+        assert_eq!(transaction_outcome(&history, other), Some(TransactionOutcome::Continues));
         for producer in (0..other).map(ProducerId) {
             assert!(history.lacks_marker(producer, None));
             let partitions = vec![of.partition];
@@ -164,7 +173,13 @@ mod tests {
             !history.lacks_marker(ProducerId(other), None),
             "no coordinator waits for a full history"
         );
-        assert_eq!(fate(&history, other - 1), Some(Fate::Ended(Outcome::Commit, ProducerEpoch(0))));
-        assert_eq!(fate(&history, other), Some(Fate::Ended(Outcome::Abort, ProducerEpoch(0))));
+        assert_eq!(
+            transaction_outcome(&history, other - 1),
+            Some(TransactionOutcome::Ended(Outcome::Commit, ProducerEpoch(0)))
+        );
+        assert_eq!(
+            transaction_outcome(&history, other),
+            Some(TransactionOutcome::Ended(Outcome::Abort, ProducerEpoch(0)))
+        );
     }
 }

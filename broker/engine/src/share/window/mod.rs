@@ -220,9 +220,10 @@ impl Window {
     }
 
     /// Returns whether another leader would repeat no work: everything is stored, and no member holds a record. Dead letters count
-    /// only if `awaits_letters`.
-    pub fn is_quiet(&self, awaits_letters: bool) -> bool {
-        let is_at_work = |(_, slot): (_, &Slot)| awaits_letters || matches!(slot, Slot::Held(..));
+    /// only if `awaits_dead_letters`.
+    pub fn is_quiet(&self, awaits_dead_letters: bool) -> bool {
+        let is_at_work =
+            |(_, slot): (_, &Slot)| awaits_dead_letters || matches!(slot, Slot::Held(..));
         self.written.1 == self.version && !self.locks(ALL).any(is_at_work)
     }
 

@@ -300,13 +300,14 @@ fn compacted(log: &[Record]) -> Vec<Record> {
             _ => None,
         })
     };
-    let fate = |at: usize| match log[at].batch_kind() {
+    let transaction_outcome = |at: usize| match log[at].batch_kind() {
         BatchKind::Transaction(producer) => end(at, producer),
         BatchKind::Plain | BatchKind::Marker(..) => Some(Outcome::Commit),
     };
-    let reach = (0..log.len()).find(|at| fate(*at).is_none()).unwrap_or(log.len());
+    let reach = (0..log.len()).find(|at| transaction_outcome(*at).is_none()).unwrap_or(log.len());
     let is_marker = |at: usize| matches!(log[at].batch_kind(), BatchKind::Marker(..));
-    let keyed = (0..reach).filter(|at| !is_marker(*at) && fate(*at) == Some(Outcome::Commit));
+    let keyed = (0..reach)
+        .filter(|at| !is_marker(*at) && transaction_outcome(*at) == Some(Outcome::Commit));
     let last: BTreeMap<_, _> = keyed.map(|at| (log[at].encode().key, at)).collect();
     let last: BTreeSet<_> = last.into_values().collect();
     let is_kept = |at: &usize| *at >= reach || is_marker(*at) || last.contains(at);

@@ -46,7 +46,7 @@ pub(in crate::api) fn register(call: &mut Call<'_>) -> Outcome {
         return respond(call, known);
     }
     if registration.is_foreign_import && registration.may_add_import(call)? {
-        call.context.rights.record_import(&registration.subject);
+        call.context.caller_permissions.record_import(&registration.subject);
     } else {
         call.access.require(&[Operation::Write], &registration.subject)?;
     }

@@ -14,7 +14,7 @@ use protocol::acl::Operation;
 use protocol::extension::CallRegistry;
 use serde_json::{Value, json};
 
-use super::{Answer, Checks, Context, Request, Rights};
+use super::{Answer, CallerPermissions, Checks, Context, Request};
 use crate::catalog::Catalog;
 use crate::record::Entry;
 
@@ -35,7 +35,7 @@ struct Registry {
 #[derive(Default)]
 struct Grants(Option<Vec<(Operation, &'static str)>>);
 
-impl Rights for Grants {
+impl CallerPermissions for Grants {
     fn is_denied(&self, _operation: Operation, _topic: &str) -> bool {
         false
     }
@@ -124,7 +124,7 @@ impl Registry {
     fn context(&self) -> Context<'_> {
         Context {
             catalog: &self.catalog,
-            rights: &self.grants,
+            caller_permissions: &self.grants,
             owner: self.owner.as_ref(),
             losses: self.losses,
             bytes_max: self.bytes_max.unwrap_or(usize::MAX),

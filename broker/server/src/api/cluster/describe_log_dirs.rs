@@ -115,7 +115,7 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
     let mut fields = lost.unwrap_or_default();
     let high_watermark = partition.offsets().high_watermark;
     LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }
-        .put(partition.intact_range(hosted.doubt().is_none()), &mut fields);
+        .put(partition.intact_range(hosted.unverified_reason().is_none()), &mut fields);
     let traffic = match partition.leader().is_ok() {
         true => hosted.traffic.rates(broker.platform.clock.instant()),
         false => Some(Traffic::default()),

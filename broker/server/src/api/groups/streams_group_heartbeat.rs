@@ -21,7 +21,7 @@ use crate::api::prelude::*;
 /// The heartbeat interval of a member whose first tasks are about to be ready.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of heartbeats in which a member can start a warm-up, and report its lag.
-const PATIENCE_HEARTBEATS: u32 = 4;
+const TIMEOUT_HEARTBEATS: u32 = 4;
 
 impl Api for StreamsGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -58,7 +58,7 @@ impl Api for StreamsGroupHeartbeatRequest {
             warmups_max: group.warmups_max,
             recovery_lag_max: group.recovery_lag_max,
             initial_delay: group.streams_initial_delay,
-            patience: PATIENCE_HEARTBEATS * group.streams_heartbeat_interval,
+            max_wait: TIMEOUT_HEARTBEATS * group.streams_heartbeat_interval,
         };
         let heartbeat = StreamsHeartbeat { caller, request: request.into(), settings };
         let reply = broker.call_group(&call.peer.tenant(), heartbeat);

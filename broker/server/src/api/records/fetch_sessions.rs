@@ -21,7 +21,7 @@ use platform::Random;
 use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 
-pub(crate) use self::session::{PassId, Report, SentState, Session, Terms};
+pub(crate) use self::session::{FetchParameters, PassId, Report, SentState, Session};
 use crate::logs::ready_list::ReadyList;
 use crate::scheduling::MemoryPool;
 
@@ -277,7 +277,7 @@ mod tests {
         session: &Mutex<Session>,
         has_headroom: bool,
     ) -> (Vec<(Key, PartitionRequest)>, PassId) {
-        let terms = Terms {
+        let parameters = FetchParameters {
             reader: Reader::Consumer(Isolation::ReadUncommitted),
             followers_serve: false,
             rack_peers: Vec::new(),
@@ -286,7 +286,7 @@ mod tests {
             links: None,
         };
         let mut read = Vec::new();
-        let id = session.lock().pass(terms, has_headroom, |key, wanted, _| {
+        let id = session.lock().pass(parameters, has_headroom, |key, wanted, _| {
             read.push((key.clone(), *wanted));
             has_headroom
         });

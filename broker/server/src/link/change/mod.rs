@@ -10,7 +10,7 @@ mod switch;
 use std::sync::Arc;
 
 use engine::controller::{ApiError, FinishLink, LinkVersion, check_can_switch, linked_topics};
-use engine::link::{Check, Command, Obstacle};
+use engine::link::{Check, Command, FailedPrecondition};
 use protocol::link::{LinkAction, LinkChange, LinkCheck};
 use protocol::{ErrorCode, Isolation};
 use tracing::info;
@@ -49,22 +49,23 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
     let link = change.link.as_str();
     let image = broker.image();
     let mut version = LinkVersion::of(link, &image)?;
-    let mut obstacles = match Scope::new(broker, change.clone()) {
+    let mut failed_preconditions = match Scope::new(broker, change.clone()) {
         Ok(mut scope) => {
-            let obstacles = Box::pin(scope.compare()).await;
+            let failed_preconditions = Box::pin(scope.compare()).await;
             version = scope.version;
-            obstacles
+            failed_preconditions
         }
         // A link whose source cannot be used can still be finished with --force.
-        Err(refusal) => vec![Obstacle::new(Check::Clusters, refusal.message, "")],
+        Err(refusal) => vec![FailedPrecondition::new(Check::Clusters, refusal.message, "")],
     };
     if image.links().state(link).is_copy() {
         // The comparison has found the stopped copies already, unless the source does not respond.
-        let stopped = survey::stopped(link, &broker.image()).filter(|it| !obstacles.contains(it));
-        obstacles.extend(stopped);
-        obstacles.extend(Box::pin(abandoned_copies(broker, link)).await);
+        let stopped =
+            survey::stopped(link, &broker.image()).filter(|it| !failed_preconditions.contains(it));
+        failed_preconditions.extend(stopped);
+        failed_preconditions.extend(Box::pin(abandoned_copies(broker, link)).await);
     }
-    let checks = Command::Change(LinkAction::Finish).judge(change.force, &obstacles);
+    let checks = Command::Change(LinkAction::Finish).judge(change.force, &failed_preconditions);
     if change.dry_run || checks.iter().any(|check| !check.passed) {
         return Ok(checks);
     }
@@ -75,7 +76,7 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
 }
 
 /// Returns what a link loses if it ends before the switch, as far as this cluster knows it without the source.
-async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<Obstacle> {
+async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<FailedPrecondition> {
     const SWITCH: &str = "Switch the link first.";
     let (here, image) = (own_client(broker), broker.image());
     let partitions: Vec<_> =
@@ -90,13 +91,18 @@ async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<Obstacle> {
         stable.iter().filter(|(of, stable)| copied.get(*of).is_some_and(|end| end > *stable));
     let open = open.map(|(of, stable)| format!("{of} at offset {stable}"));
     let found = [
-        Obstacle::of(
+        FailedPrecondition::of(
             Check::Switched,
             "later records and commits stay at the source",
             later,
             SWITCH,
         ),
-        Obstacle::of(Check::Transactions, "open transactions will hang here", open, SWITCH),
+        FailedPrecondition::of(
+            Check::Transactions,
+            "open transactions will hang here",
+            open,
+            SWITCH,
+        ),
     ];
     found.into_iter().flatten().collect()
 }

@@ -6,7 +6,7 @@ use client::Error;
 use client::admin::{Admin, GroupDescription, GroupMember};
 use client::cluster::TopicSelection;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
-use engine::link::{Check, Observation, Obstacle, SourceEnd};
+use engine::link::{Check, FailedPrecondition, Observation, SourceEnd};
 use protocol::Isolation;
 use protocol::extension::REGISTRY_GROUP;
 use protocol::ids::{Offset, TopicName, TopicPartition};
@@ -111,7 +111,9 @@ impl Scope {
     }
 
     /// Finds the group members that read the link's topics at the source.
-    pub(in crate::link) async fn members_at_source(&self) -> Result<Option<Obstacle>, Error> {
+    pub(in crate::link) async fn members_at_source(
+        &self,
+    ) -> Result<Option<FailedPrecondition>, Error> {
         let mut members = Vec::new();
         for group in active_groups(&self.there, &self.source, |_| true).await? {
             if !self.may_read_link(&group) && !self.is_rival_registry(&group) {
@@ -124,7 +126,7 @@ impl Scope {
         }
         let problem = "group members are connected to the source";
         let remedy = "Stop them, and wait until their groups are empty.";
-        Ok(Obstacle::of(Check::Members, problem, members, remedy))
+        Ok(FailedPrecondition::of(Check::Members, problem, members, remedy))
     }
 
     /// Returns whether a group belongs to another schema registry, which could assign the same ids as ours after the switch.

@@ -12,7 +12,7 @@
 use std::time::Duration;
 
 use engine::controller::{LinkVersion, SwitchLink};
-use engine::link::{Check, Command, Observation, Obstacle};
+use engine::link::{Check, Command, FailedPrecondition, Observation};
 use protocol::ids::Offset;
 use protocol::link::{CoordinateSwitch, LinkAction, LinkCheck};
 use tokio::time::{Instant, sleep, timeout};
@@ -35,7 +35,7 @@ const FENCE_DELAY: Duration = Duration::from_secs(1);
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
 const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
-/// A switch in progress. Each step fails with the obstacles that it has found.
+/// A switch in progress. Each step fails with the failed preconditions that it has found.
 struct Switch {
     scope: Scope,
     /// True while the source may have a fence that a failure must remove.
@@ -45,23 +45,27 @@ struct Switch {
 /// Runs a switch to its end, and returns its checks.
 pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
     let mut switch = Switch { scope, has_fence: false };
-    let mut obstacles = Box::pin(switch.run()).await.err().unwrap_or_default();
+    let mut failed_preconditions = Box::pin(switch.run()).await.err().unwrap_or_default();
     let Scope { broker, change, source, .. } = &switch.scope;
     // If another command has switched the link meanwhile, it relies on the same fence.
     let is_copying = broker.image().links().state(&change.link).is_copy();
-    if !obstacles.is_empty() && switch.has_fence && is_copying {
+    if !failed_preconditions.is_empty() && switch.has_fence && is_copying {
         let removed = Box::pin(fence::remove(source, &switch.scope.names())).await;
         if let Err(why) = removed {
-            obstacles.extend(failure(why));
+            failed_preconditions.extend(failure(why));
         }
     }
     if !change.dry_run {
-        info!(link = change.link.as_str(), ?obstacles, "a switch has ended");
+        info!(link = change.link.as_str(), ?failed_preconditions, "a switch has ended");
     }
-    let mut checks = Command::Change(LinkAction::Switch).judge(false, &obstacles);
-    // An obstacle that the table does not expect must not turn a failure into a success.
-    assert_eq!(checks.iter().all(|check| check.passed), obstacles.is_empty(), "{obstacles:?}");
-    if obstacles.iter().any(prevents_observation) {
+    let mut checks = Command::Change(LinkAction::Switch).judge(false, &failed_preconditions);
+    // A failed precondition that the table does not expect must not turn a failure into a success.
+    assert_eq!(
+        checks.iter().all(|check| check.passed),
+        failed_preconditions.is_empty(),
+        "{failed_preconditions:?}"
+    );
+    if failed_preconditions.iter().any(prevents_observation) {
         // The other conditions are unknown.
         checks.retain(|check| !check.passed);
     }
@@ -69,7 +73,7 @@ pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
 }
 
 impl Switch {
-    async fn run(&mut self) -> Result<(), Vec<Obstacle>> {
+    async fn run(&mut self) -> Result<(), Vec<FailedPrecondition>> {
         let prepared = timeout(PREPARE_TIMEOUT, Box::pin(self.prepare())).await;
         let Ok(prepared) = prepared else {
             let seconds = PREPARE_TIMEOUT.as_secs();
@@ -88,20 +92,24 @@ impl Switch {
     }
 
     /// Runs the steps before the commit, and returns the last observation.
-    async fn prepare(&mut self) -> Result<Observation, Vec<Obstacle>> {
-        let mut obstacles = Box::pin(self.scope.compare()).await;
-        if obstacles.iter().any(prevents_observation) {
-            return Err(obstacles);
+    async fn prepare(&mut self) -> Result<Observation, Vec<FailedPrecondition>> {
+        let mut failed_preconditions = Box::pin(self.scope.compare()).await;
+        if failed_preconditions.iter().any(prevents_observation) {
+            return Err(failed_preconditions);
         }
-        // If the clusters differ, they are still observed, so that the operator sees all obstacles.
+        // If the clusters differ, they are still observed, so that the operator sees all failed preconditions.
         let is_dry_run = self.scope.change.dry_run;
-        let wait = if is_dry_run || !obstacles.is_empty() { Duration::ZERO } else { REST_WAIT_MAX };
+        let wait = if is_dry_run || !failed_preconditions.is_empty() {
+            Duration::ZERO
+        } else {
+            REST_WAIT_MAX
+        };
         let at_rest = match Box::pin(self.await_rest(wait)).await {
-            Ok(at_rest) if obstacles.is_empty() => at_rest,
-            Ok(_) => return Err(obstacles),
+            Ok(at_rest) if failed_preconditions.is_empty() => at_rest,
+            Ok(_) => return Err(failed_preconditions),
             Err(more) => {
-                obstacles.extend(more);
-                return Err(obstacles);
+                failed_preconditions.extend(more);
+                return Err(failed_preconditions);
             }
         };
         if is_dry_run {
@@ -118,29 +126,29 @@ impl Switch {
         require_none(Vec::from_iter(blocked.map_err(|error| failure(error.to_string()))?))?;
         // A client that has started since the last observation may have made the handover stale.
         let confirmed = Box::pin(self.scope.observe()).await.map_err(failure)?;
-        require_none(confirmed.obstacles(&at_rest))?;
+        require_none(confirmed.failed_preconditions(&at_rest))?;
         Ok(confirmed)
     }
 
-    /// Observes the clusters until two observations in a row show no obstacle, or `wait` has passed.
-    async fn await_rest(&self, wait: Duration) -> Result<Observation, Vec<Obstacle>> {
+    /// Observes the clusters until two observations in a row show no failed precondition, or `wait` has passed.
+    async fn await_rest(&self, wait: Duration) -> Result<Observation, Vec<FailedPrecondition>> {
         let deadline = Instant::now() + wait;
         let mut earlier = Box::pin(self.scope.observe()).await.map_err(failure)?;
         loop {
             sleep(OBSERVE_INTERVAL).await;
             let seen = Box::pin(self.scope.observe()).await.map_err(failure)?;
-            let obstacles = seen.obstacles(&earlier);
-            if obstacles.is_empty() {
+            let failed_preconditions = seen.failed_preconditions(&earlier);
+            if failed_preconditions.is_empty() {
                 return Ok(seen);
             }
             if Instant::now() >= deadline {
-                return Err(obstacles);
+                return Err(failed_preconditions);
             }
             earlier = seen;
         }
     }
 
-    async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<Obstacle>> {
+    async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<FailedPrecondition>> {
         let Scope { broker, change, version, .. } = &self.scope;
         let request = SwitchLink { link: version.clone(), ends: self.ends(seen) };
         let decided = broker.controller.submit(request).await;
@@ -200,15 +208,17 @@ impl Switch {
     }
 }
 
-/// Returns whether an obstacle makes it impossible to compare the ends of the logs.
-fn prevents_observation(obstacle: &Obstacle) -> bool {
-    matches!(obstacle.check, Check::Clusters | Check::Topics)
+/// Returns whether a failed precondition makes it impossible to compare the ends of the logs.
+fn prevents_observation(failed_precondition: &FailedPrecondition) -> bool {
+    matches!(failed_precondition.check, Check::Clusters | Check::Topics)
 }
 
-fn require_none(obstacles: Vec<Obstacle>) -> Result<(), Vec<Obstacle>> {
-    if obstacles.is_empty() { Ok(()) } else { Err(obstacles) }
+fn require_none(
+    failed_preconditions: Vec<FailedPrecondition>,
+) -> Result<(), Vec<FailedPrecondition>> {
+    if failed_preconditions.is_empty() { Ok(()) } else { Err(failed_preconditions) }
 }
 
-fn failure(message: String) -> Vec<Obstacle> {
-    vec![Obstacle::new(Check::Clusters, message, "")]
+fn failure(message: String) -> Vec<FailedPrecondition> {
+    vec![FailedPrecondition::new(Check::Clusters, message, "")]
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use client::Error;
 use client::admin::Admin;
-use engine::link::{Check, Obstacle};
+use engine::link::{Check, FailedPrecondition};
 use futures::future::join_all;
 use protocol::ids::{Offset, TopicPartition};
 use protocol::link::LinkAction;
@@ -39,7 +39,7 @@ impl fmt::Display for OffsetPair {
 
 impl Scope {
     /// Returns the ways in which the command would make a group lose its offsets.
-    pub(super) async fn of_groups(&self) -> Result<Vec<Obstacle>, Error> {
+    pub(super) async fn of_groups(&self) -> Result<Vec<FailedPrecondition>, Error> {
         if let Some(conflict) = self.of_group_types().await? {
             return Ok(vec![conflict]);
         }
@@ -61,7 +61,7 @@ impl Scope {
     }
 
     /// Finds the offsets here that the handover would rewind.
-    async fn further_here(&self) -> Result<Option<Obstacle>, Error> {
+    async fn further_here(&self) -> Result<Option<FailedPrecondition>, Error> {
         let mut groups = link_groups(&self.here, &self.source).await?;
         // The handover cannot change a group that has members here.
         for running in active_groups(&self.here, &self.source, |_| true).await? {
@@ -72,11 +72,13 @@ impl Scope {
         let remedy = "If that lasts for more than a minute, set the same offsets in both clusters \
                       with `sapwood group seek`.";
         let further = compared.iter().map(ToString::to_string);
-        Ok(Obstacle::of(Check::Groups, "groups are further here", further, remedy))
+        Ok(FailedPrecondition::of(Check::Groups, "groups are further here", further, remedy))
     }
 
     /// Finds the offsets that the handover cannot store, because their group has members here.
-    pub(in crate::link) async fn blocked_by_members(&self) -> Result<Option<Obstacle>, Error> {
+    pub(in crate::link) async fn blocked_by_members(
+        &self,
+    ) -> Result<Option<FailedPrecondition>, Error> {
         let mut groups = BTreeSet::new();
         let mut assigned = BTreeSet::new();
         for running in active_groups(&self.here, &self.source, |group| !group.is_share()).await? {
@@ -96,16 +98,16 @@ impl Scope {
         }
         let problem = "groups cannot take the source's offsets while they have members here";
         let remedy = "Stop these members until the switch, or exclude the groups from the link.";
-        Ok(Obstacle::of(Check::Groups, problem, blocked, remedy))
+        Ok(FailedPrecondition::of(Check::Groups, problem, blocked, remedy))
     }
 
     /// Finds the offsets that are further at the source than here.
-    async fn further_at_source(&self) -> Result<Option<Obstacle>, Error> {
+    async fn further_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
         let groups = link_groups(&self.there, &self.source).await?;
         let mut compared = self.compare_offsets(&groups).await?;
         compared.retain(|pair| pair.here < Some(pair.source));
         let further = compared.iter().map(ToString::to_string);
-        Ok(Obstacle::of(
+        Ok(FailedPrecondition::of(
             Check::Groups,
             "groups are further at the source",
             further,
@@ -131,7 +133,7 @@ impl Scope {
 
     /// Finds the transactional ids whose producer ids Kafka assigned before this cluster was adopted.
     /// Unlike other producers, they keep their id after a restart.
-    pub(super) async fn of_transactional_ids(&self) -> Result<Option<Obstacle>, Error> {
+    pub(super) async fn of_transactional_ids(&self) -> Result<Option<FailedPrecondition>, Error> {
         if self.change.action != LinkAction::Switch {
             return Ok(None);
         }
@@ -142,7 +144,7 @@ impl Scope {
                 ambiguous.push(format!("\"{id}\""));
             }
         }
-        Ok(Obstacle::of(
+        Ok(FailedPrecondition::of(
             Check::TransactionalIds,
             "the copied logs may have other producers with the same ids as these",
             ambiguous,

@@ -8,7 +8,7 @@ use client::cluster::ClusterView;
 use client::consumer::Peek;
 use client::{Cluster, Error};
 use engine::controller::linked_topics;
-use engine::link::{Check, Obstacle, have_diverged};
+use engine::link::{Check, FailedPrecondition, have_diverged};
 use engine::metadata::{Image, LinkedTopic};
 use futures::future::join_all;
 use protocol::Isolation;
@@ -29,8 +29,11 @@ struct Pair {
     is_stopped: bool,
 }
 
-/// Returns the obstacles in the logs of a link that is about to change its state.
-pub(super) async fn compare(scope: &Scope, view: &ClusterView) -> Result<Vec<Obstacle>, Error> {
+/// Returns the failed preconditions in the logs of a link that is about to change its state.
+pub(super) async fn compare(
+    scope: &Scope,
+    view: &ClusterView,
+) -> Result<Vec<FailedPrecondition>, Error> {
     if !scope.state.is_copy() {
         return Ok(Vec::from_iter(late_records(&scope.broker, &scope.source, view).await?));
     }
@@ -42,7 +45,12 @@ pub(super) async fn compare(scope: &Scope, view: &ClusterView) -> Result<Vec<Obs
         for pair in pairs.iter().filter(|pair| pair.here < pair.source) {
             behind.push(describe_range(&pair.partition, pair.here, pair.source));
         }
-        found.extend(Obstacle::of(Check::Logs, "records have not been copied", behind, ""));
+        found.extend(FailedPrecondition::of(
+            Check::Logs,
+            "records have not been copied",
+            behind,
+            "",
+        ));
     }
     Ok(found)
 }
@@ -52,7 +60,7 @@ pub(in crate::link) async fn late_records(
     broker: &Broker,
     source: &LinkSource,
     view: &ClusterView,
-) -> Result<Option<Obstacle>, Error> {
+) -> Result<Option<FailedPrecondition>, Error> {
     let image = broker.image();
     let shared = shared_partitions(&source.spec.name, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
@@ -67,7 +75,7 @@ pub(in crate::link) async fn late_records(
     }
     let problem = "producers have written to the source since the switch";
     let remedy = "Move them here, copy these records if you need them, and finish with --force.";
-    Ok(Obstacle::of(Check::Logs, problem, late, remedy))
+    Ok(FailedPrecondition::of(Check::Logs, problem, late, remedy))
 }
 
 /// Describes the offsets from `first` up to `end`, which is exclusive.
@@ -112,7 +120,7 @@ async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
 }
 
 /// Finds the copies that have records which the source lacks.
-async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<Obstacle>, Error> {
+async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<FailedPrecondition>, Error> {
     let ours = scope.here.cluster();
     let theirs = scope.there.cluster().with_own_lanes();
     let mut diverged = Vec::new();
@@ -127,7 +135,12 @@ async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<Obstacle>, Err
         }
     }
     let problem = "the source has lost records that the copy has";
-    Ok(Obstacle::of(Check::Logs, problem, diverged, "Wait until the copy is truncated or stopped."))
+    Ok(FailedPrecondition::of(
+        Check::Logs,
+        problem,
+        diverged,
+        "Wait until the copy is truncated or stopped.",
+    ))
 }
 
 impl Pair {
@@ -136,7 +149,7 @@ impl Pair {
         if self.here > self.source {
             return Ok(true);
         }
-        // A stopped copy is an obstacle in any case, and may not be readable.
+        // A stopped copy is a failed precondition in any case, and may not be readable.
         if self.here == Offset::ZERO || self.is_stopped {
             return Ok(false);
         }

@@ -1,4 +1,4 @@
-//! The comparison of both clusters that precedes every change of a link's state. It finds the obstacles to the command's
+//! The comparison of both clusters that precedes every change of a link's state. It finds the failed preconditions to the command's
 //! [preconditions](engine::link::Command), except for those that a switch observes while it runs.
 
 mod clients;
@@ -8,7 +8,7 @@ mod queues;
 use std::time::Duration;
 
 use client::Error;
-use engine::link::{Check, Command, Obstacle};
+use engine::link::{Check, Command, FailedPrecondition};
 use protocol::link::CoordinateSwitch;
 use tokio::time::sleep;
 
@@ -22,7 +22,7 @@ const ROUND_WAIT: Duration = Duration::from_secs(1);
 
 impl Scope {
     /// Compares the clusters before the command changes anything.
-    pub(super) async fn compare(&mut self) -> Vec<Obstacle> {
+    pub(super) async fn compare(&mut self) -> Vec<FailedPrecondition> {
         let mut found = Vec::new();
         let compared: Result<(), String> = async {
             let survey = self.current_survey().await?;
@@ -31,23 +31,25 @@ impl Scope {
             Ok(())
         }
         .await;
-        found.extend(compared.err().map(|why| Obstacle::new(Check::Clusters, why, "")));
+        found.extend(compared.err().map(|why| FailedPrecondition::new(Check::Clusters, why, "")));
         self.needed(found)
     }
 
     /// Compares everything but the logs again, just before the handover.
-    pub(super) async fn compare_again(&self) -> Result<Vec<Obstacle>, String> {
+    pub(super) async fn compare_again(&self) -> Result<Vec<FailedPrecondition>, String> {
         let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
         Ok(self.needed(self.differences(&survey).await?))
     }
 
     /// Surveys the source. If it has changed since the link last copied its metadata, gives the link a moment to catch up.
     async fn current_survey(&mut self) -> Result<Survey, String> {
-        let is_copied = |it: &Obstacle| matches!(it.check, Check::Topics | Check::Settings);
+        let is_copied =
+            |it: &FailedPrecondition| matches!(it.check, Check::Topics | Check::Settings);
         let mut rounds = 0;
         loop {
             let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
-            let is_behind = survey.obstacles(&self.broker, &self.source).iter().any(is_copied);
+            let is_behind =
+                survey.failed_preconditions(&self.broker, &self.source).iter().any(is_copied);
             if !is_behind || rounds == ROUNDS_MAX || !self.state.is_copy() {
                 self.refresh()?;
                 return Ok(survey);
@@ -58,15 +60,17 @@ impl Scope {
         }
     }
 
-    async fn differences(&self, survey: &Survey) -> Result<Vec<Obstacle>, String> {
-        let mut found = survey.obstacles(&self.broker, &self.source);
+    async fn differences(&self, survey: &Survey) -> Result<Vec<FailedPrecondition>, String> {
+        let mut found = survey.failed_preconditions(&self.broker, &self.source);
         found.extend(Box::pin(self.of_groups()).await.map_err(text)?);
         found.extend(Box::pin(self.of_transactional_ids()).await.map_err(text)?);
         Ok(found)
     }
 
-    fn needed(&self, mut found: Vec<Obstacle>) -> Vec<Obstacle> {
-        found.retain(|obstacle| Command::Change(self.change.action).needs(obstacle.check));
+    fn needed(&self, mut found: Vec<FailedPrecondition>) -> Vec<FailedPrecondition> {
+        found.retain(|failed_precondition| {
+            Command::Change(self.change.action).needs(failed_precondition.check)
+        });
         found
     }
 }

@@ -2,7 +2,7 @@
 
 use client::Error;
 use client::admin::ListedGroup;
-use engine::link::{Check, Obstacle};
+use engine::link::{Check, FailedPrecondition};
 
 use super::clients::FURTHER_AT_SOURCE;
 use crate::link::change::groups::{active_groups, listed_groups};
@@ -10,14 +10,14 @@ use crate::link::change::scope::Scope;
 use crate::link::queues::{Pass, starts};
 
 impl Scope {
-    /// Returns the obstacle that the ids are which only one cluster uses for a share group. Such groups cannot be compared or copied.
-    pub(super) async fn of_group_types(&self) -> Result<Option<Obstacle>, Error> {
+    /// Returns the failed precondition that the ids are which only one cluster uses for a share group. Such groups cannot be compared or copied.
+    pub(super) async fn of_group_types(&self) -> Result<Option<FailedPrecondition>, Error> {
         let ours = listed_groups(&self.here, &self.source).await?;
         let theirs = listed_groups(&self.there, &self.source).await?;
         let differing = ours.values().filter(|ours| {
             theirs.get(&ours.group).is_some_and(|theirs| theirs.is_share() != ours.is_share())
         });
-        Ok(Obstacle::of(
+        Ok(FailedPrecondition::of(
             Check::Groups,
             "groups are share groups in one cluster, but not in the other",
             differing.map(|it| format!("\"{}\"", it.group)),
@@ -26,13 +26,13 @@ impl Scope {
     }
 
     /// Finds the groups whose start offsets or settings this cluster rejects.
-    pub(super) async fn refused_queues(&self) -> Result<Option<Obstacle>, Error> {
+    pub(super) async fn refused_queues(&self) -> Result<Option<FailedPrecondition>, Error> {
         let refused = self.copy_queues(Pass::Check).await?;
-        Ok(Obstacle::of(Check::Groups, "groups cannot be handed over", refused, ""))
+        Ok(FailedPrecondition::of(Check::Groups, "groups cannot be handed over", refused, ""))
     }
 
     /// Finds the share groups and streams groups that have members here.
-    pub(super) async fn running_here(&self) -> Result<Option<Obstacle>, Error> {
+    pub(super) async fn running_here(&self) -> Result<Option<FailedPrecondition>, Error> {
         let is_wanted = |group: &ListedGroup| group.is_share() || group.is_streams();
         let partitions = self.partitions();
         let mut names = Vec::new();
@@ -43,7 +43,7 @@ impl Scope {
                 names.push(format!("{} group \"{}\"", group.protocol_type, group.group));
             }
         }
-        Ok(Obstacle::of(
+        Ok(FailedPrecondition::of(
             Check::Groups,
             "share groups and streams groups cannot move while they have members here",
             names,
@@ -53,7 +53,9 @@ impl Scope {
 
     /// Finds the start offsets that are further at the source than here. Their groups would repeat
     /// records, or could skip their backlog if they have no start offset here.
-    pub(super) async fn starts_further_at_source(&self) -> Result<Option<Obstacle>, Error> {
+    pub(super) async fn starts_further_at_source(
+        &self,
+    ) -> Result<Option<FailedPrecondition>, Error> {
         let (partitions, mut further) = (self.partitions(), Vec::new());
         let listed = listed_groups(&self.there, &self.source).await?;
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
@@ -62,7 +64,7 @@ impl Scope {
             theirs.retain(|of, start| *start > ours.get(of).copied().flatten());
             further.extend(theirs.keys().map(|of| format!("\"{group}\" in {of}")));
         }
-        Ok(Obstacle::of(
+        Ok(FailedPrecondition::of(
             Check::Groups,
             "share groups are further at the source",
             further,

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use engine::controller::Condition;
-use engine::partition::Doubt;
+use engine::partition::UnverifiedReason;
 use protocol::ids::TopicPartition;
 
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDir;
 use crate::logs::dirs::LogDirId;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
 
@@ -23,15 +23,19 @@ pub(crate) struct PendingFolder {
 
 impl Partitions {
     /// Begins or ends the verification of a replica.
-    pub(crate) fn set_doubt(&self, hosted: &HostedPartition, doubt: Option<Doubt>) {
-        let before = std::mem::replace(&mut *hosted.doubt.lock(), doubt);
-        hosted.review_for(Chore::Condition);
+    pub(crate) fn set_unverified_reason(
+        &self,
+        hosted: &HostedPartition,
+        unverified_reason: Option<UnverifiedReason>,
+    ) {
+        let before = std::mem::replace(&mut *hosted.unverified_reason.lock(), unverified_reason);
+        hosted.review_for(MaintenanceTask::Condition);
         self.events.conditions_changed.notify_one();
-        match doubt {
-            Some(_) => self.events.doubt_began.notify_one(),
+        match unverified_reason {
+            Some(_) => self.events.verification_began.notify_one(),
             None if before.is_some() => {
                 self.events.trusted.lock().push(hosted.id.clone());
-                self.events.doubt_ended.notify_one();
+                self.events.verification_ended.notify_one();
             }
             None => {}
         }
@@ -41,9 +45,9 @@ impl Partitions {
     pub(crate) fn replica_conditions(&self) -> Vec<(Key, Condition)> {
         let image = self.image();
         let dirs = Vec::from_iter(self.dirs.iter().map(LogDir::condition));
-        let condition = |hosted: &HostedPartition| match hosted.doubt() {
+        let condition = |hosted: &HostedPartition| match hosted.unverified_reason() {
             _ if hosted.is_poisoned() => Condition::Failed,
-            Some(_) => dirs[hosted.log_dir().index()].max(Condition::InDoubt),
+            Some(_) => dirs[hosted.log_dir().index()].max(Condition::Unverified),
             None if dirs[hosted.log_dir().index()] == Condition::Full && is_draining(hosted) => {
                 Condition::Healthy
             }
@@ -77,13 +81,13 @@ impl Partitions {
         unhealthy.chain(closed.into_iter().filter_map(failed)).collect()
     }
 
-    /// Returns the partitions that are in doubt or poisoned. They stay on the agenda until that ends.
+    /// Returns the partitions that are unverified or poisoned. They stay on the dirty set until that ends.
     fn troubled_partitions(&self) -> Vec<Arc<HostedPartition>> {
         let mut troubled = Vec::new();
-        for visit in self.all_visits(Chore::Condition) {
-            match visit.hosted.doubt().is_some() || visit.hosted.is_poisoned() {
-                true => troubled.push(Arc::clone(&visit.hosted)),
-                false => visit.end(None),
+        for work_item in self.all_visits(MaintenanceTask::Condition) {
+            match work_item.hosted.unverified_reason().is_some() || work_item.hosted.is_poisoned() {
+                true => troubled.push(Arc::clone(&work_item.hosted)),
+                false => work_item.end(None),
             }
         }
         troubled

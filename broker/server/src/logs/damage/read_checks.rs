@@ -25,7 +25,7 @@ type Suspicion = (Arc<HostedPartition>, Option<Offset>);
 
 /// The reads of a partition that are checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Scrutiny {
+pub(crate) enum ReadVerification {
     /// Those within the budget.
     #[default]
     Sample,
@@ -55,10 +55,10 @@ impl ReadChecks {
         (from, records): (Offset, &Bytes),
         is_compacted: bool,
     ) -> bool {
-        let is_thorough = match *hosted.scrutiny.lock() {
-            Scrutiny::Off => return true,
-            Scrutiny::All => true,
-            Scrutiny::Sample => self.spend(records.len()),
+        let is_thorough = match *hosted.verification.lock() {
+            ReadVerification::Off => return true,
+            ReadVerification::All => true,
+            ReadVerification::Sample => self.spend(records.len()),
         };
         let mut next = from;
         let mut epoch = LeaderEpoch::NONE;
@@ -102,15 +102,15 @@ impl ReadChecks {
 
     /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that it cannot repair.
     pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
-        let scrutiny = *hosted.scrutiny.lock();
-        if scrutiny == Scrutiny::Sample {
+        let verification = *hosted.verification.lock();
+        if verification == ReadVerification::Sample {
             self.insist(hosted, offset);
         }
     }
 
     /// Asks the scrubber in any case, for a reader that cannot continue without a repair.
     pub(crate) fn insist(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
-        *hosted.scrutiny.lock() = Scrutiny::All;
+        *hosted.verification.lock() = ReadVerification::All;
         self.suspicions.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
         self.raised.notify_one();
     }

@@ -28,7 +28,7 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(10);
 const MEASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// A replica, and the offsets whose segments are checked next.
-pub(super) type Turn = (Arc<HostedPartition>, Range<Offset>);
+pub(super) type ScrubRange = (Arc<HostedPartition>, Range<Offset>);
 
 /// A round in progress.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl Round {
     pub(super) async fn begin(
         partitions: &Arc<Partitions>,
         log_dir: LogDirId,
-    ) -> Option<(Self, Vec<Turn>)> {
+    ) -> Option<(Self, Vec<ScrubRange>)> {
         let plan = move |partitions: &Arc<Partitions>| {
             let hosted = partitions.registry.partitions_in(log_dir);
             (bytes_of(&hosted), turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
@@ -110,7 +110,10 @@ fn rate(bytes: u64, interval: Duration) -> f64 {
 }
 
 /// Orders the replicas by name, beginning at the position. The earlier segments of its partition come last.
-fn turns(mut hosted: Vec<Arc<HostedPartition>>, position: Option<ScrubPosition>) -> Vec<Turn> {
+fn turns(
+    mut hosted: Vec<Arc<HostedPartition>>,
+    position: Option<ScrubPosition>,
+) -> Vec<ScrubRange> {
     hosted.sort_by(|one, other| one.id.cmp(&other.id));
     let mut turns = Vec::from_iter(hosted.into_iter().map(|one| (one, ALL_OFFSETS)));
     let Some(ScrubPosition { partition, offset }) = position else { return turns };

@@ -4,14 +4,14 @@
 //! would notice until the last one is needed.
 //!
 //! A sealed segment with a bad batch is replaced with a copy from another replica. After any other damage, the replica is in
-//! [doubt](Doubt): it gives up its role, and copies its log again from that segment on.
+//! [doubt](UnverifiedReason): it gives up its role, and copies its log again from that segment on.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::controller::Condition;
-use engine::partition::Doubt;
+use engine::partition::UnverifiedReason;
 use platform::Tasks;
 use protocol::ids::Offset;
 use storage::dir::ScrubPosition;
@@ -20,7 +20,7 @@ use storage::log::{Damage, SegmentSnapshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use super::read_checks::Scrutiny;
+use super::read_checks::ReadVerification;
 use super::repair::{self, RepairError};
 use super::round::{ALL_OFFSETS, Round};
 use crate::logs::Partitions;
@@ -56,7 +56,7 @@ pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
 async fn scrub_suspects(scrubber: Scrubber) {
     // A panic drops the suspicions that this task has taken, and reads do not raise them again.
     for hosted in scrubber.partitions.registry.partitions() {
-        if *hosted.scrutiny.lock() == Scrutiny::All {
+        if *hosted.verification.lock() == ReadVerification::All {
             scrubber.partitions.read_checks.insist(&hosted, None);
         }
     }
@@ -64,8 +64,8 @@ async fn scrub_suspects(scrubber: Scrubber) {
         for (hosted, offset) in scrubber.partitions.read_checks.next().await {
             let offsets = offset.map_or(ALL_OFFSETS, |at| at..at.next());
             let is_beyond_repair = scrubber.scrub(&hosted, offsets, None).await;
-            *hosted.scrutiny.lock() =
-                if is_beyond_repair { Scrutiny::Off } else { Scrutiny::Sample };
+            *hosted.verification.lock() =
+                if is_beyond_repair { ReadVerification::Off } else { ReadVerification::Sample };
         }
         sleep(PAUSE).await;
     }
@@ -259,7 +259,7 @@ impl Scrubber {
         }
     }
 
-    /// Puts the replica in doubt from this offset on.
+    /// Marks the replica as unverified from this offset on.
     async fn give_up(&self, hosted: &Arc<HostedPartition>, from: Offset) {
         let hosted = Arc::clone(hosted);
         let mark = move |partitions: &Arc<Partitions>| {
@@ -268,7 +268,7 @@ impl Scrubber {
             if let Err(error) = partition.log_mut().mark_suspect(from) {
                 warn!(partition = %hosted.id, %error, "cannot store the evidence of damage");
             }
-            partitions.set_doubt(&hosted, Some(Doubt::Damage));
+            partitions.set_unverified_reason(&hosted, Some(UnverifiedReason::Damage));
             drop(partition);
             partitions.following.refresh(&hosted);
         };

@@ -53,7 +53,7 @@ pub struct LogDir {
     pub(crate) retention: Mutex<()>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
-    /// The topics that must give up their spare space, because it exceeds a storage quota. The upkeep takes them.
+    /// The topics that must give up their spare space, because it exceeds a storage quota. The maintenance takes them.
     pub(crate) over_quota: ArcSwap<BTreeSet<TopicName>>,
     pub(super) checkpoints: Checkpoints,
     /// Its state, compared with how the last process left it.

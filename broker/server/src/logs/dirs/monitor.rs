@@ -30,7 +30,7 @@ const STALL: Duration = Duration::from_millis(250);
 
 /// The time for which a thread waits for a lock whose holder may be stuck on a disk.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Patience {
+pub(crate) enum LockTimeout {
     /// A few milliseconds, for work that another thread can take over.
     None,
     /// One second, for work that concerns other log dirs too.
@@ -178,13 +178,13 @@ impl DiskMonitor {
     pub(crate) fn lock<'a, T>(
         &self,
         mutex: &'a Mutex<T>,
-        patience: Patience,
+        max_wait: LockTimeout,
     ) -> Option<MutexGuard<'a, T>> {
-        let limit = match patience {
-            Patience::None => return mutex.try_lock_for(INLINE_WAIT),
-            Patience::Brief => Duration::from_secs(1),
-            Patience::UntilHung => self.timeout,
-            Patience::Endless => Duration::MAX,
+        let limit = match max_wait {
+            LockTimeout::None => return mutex.try_lock_for(INLINE_WAIT),
+            LockTimeout::Brief => Duration::from_secs(1),
+            LockTimeout::UntilHung => self.timeout,
+            LockTimeout::Endless => Duration::MAX,
         };
         let guard = mutex.try_lock();
         if guard.is_some() || (self.may_be_stuck() && self.is_stuck_for(limit)) {
@@ -268,7 +268,7 @@ mod tests {
         let mutex = Mutex::new(());
         let _held = mutex.lock();
         std::thread::scope(|scope| {
-            let waiter = scope.spawn(|| monitor.lock(&mutex, Patience::Brief).is_none());
+            let waiter = scope.spawn(|| monitor.lock(&mutex, LockTimeout::Brief).is_none());
             while !waiter.is_finished() {
                 assert!(!monitor.is_hung());
                 std::thread::yield_now();

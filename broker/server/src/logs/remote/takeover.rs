@@ -7,7 +7,7 @@ use storage::remote::RemoteLog;
 use tracing::warn;
 
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 impl Partitions {
@@ -46,7 +46,7 @@ impl Partitions {
     ) {
         let had_tier = partition.tier().is_some();
         partition.take_over_remote(image.remote().log(hosted.key()));
-        hosted.review_for(Chore::Upload);
+        hosted.review_for(MaintenanceTask::Upload);
         self.propose_update(hosted, partition);
         if (had_tier || partition.tier().is_some()) && partition.has_unwritten_start() {
             self.dirs[hosted.log_dir()].want_checkpoints();

@@ -1,7 +1,7 @@
 //! Uploads: a leader copies its records to the store, one run at a time.
 //!
 //! ```text
-//! the agenda ─► is a remote segment due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
+//! the dirty set ─► is a remote segment due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
 //!            └► are the remote segments of earlier leaders unknown? ─► queue ─► LIST
 //! an offload ─► queue ─► GET ─► is the remote segment intact? ─► the offload
 //! damage in the metadata ─► are its records local? ─► queue ─► read, check, PUT, GET ─► the metadata
@@ -44,8 +44,8 @@ pub(super) use self::transfer::{CHUNK_BYTES, TENANT, check_chunk};
 use super::Remote;
 use super::damage::{Integrity, ObjectName};
 use crate::logs::Partitions;
-use crate::logs::agenda::{Chore, Visit};
 use crate::logs::dirs::LogDirId;
+use crate::logs::dirty_set::{MaintenanceTask, WorkItem};
 use crate::logs::hosted::{HostedPartition, Partition};
 
 /// The interval at which the partitions that have changed are examined, and at which a task that waits for the bucket checks it.
@@ -199,7 +199,7 @@ impl Uploader {
     async fn visit_regularly(self, log_dir: LogDirId) {
         loop {
             self.partitions.ticks.wait(TICK).await;
-            let visits = self.partitions.visits(Chore::Upload, log_dir);
+            let visits = self.partitions.visits(MaintenanceTask::Upload, log_dir);
             if !visits.is_empty() {
                 let uploader = self.clone();
                 let round = move |_: &Partitions| visits.iter().for_each(|it| uploader.visit(it));
@@ -209,14 +209,14 @@ impl Uploader {
     }
 
     /// Queues a partition for each step that it needs. Blocks.
-    fn visit(&self, visit: &Visit) {
-        let (hosted, config) = (&visit.hosted, &*visit.config);
+    fn visit(&self, work_item: &WorkItem) {
+        let (hosted, config) = (&work_item.hosted, &*work_item.config);
         let (partitions, uploads) = (&self.partitions, &self.remote.uploads);
         let Ok(partition) = hosted.lock_briefly() else { return };
         let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
         if !is_wanted && partition.tier().is_none() {
             hosted.upload.forget();
-            visit.dismiss();
+            work_item.dismiss();
             return;
         }
         partitions.note_proposal(hosted, &partition, config);
@@ -232,7 +232,7 @@ impl Uploader {
                 None
             }
         };
-        let after = |wait: Duration| partitions.agenda_date().get() + wait.as_millis() as i64;
-        visit.end(wait.map(after).map(TimestampMs));
+        let after = |wait: Duration| partitions.dirty_set_date().get() + wait.as_millis() as i64;
+        work_item.end(wait.map(after).map(TimestampMs));
     }
 }

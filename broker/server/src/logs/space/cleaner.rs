@@ -33,7 +33,7 @@ use tokio::task::JoinSet;
 use tracing::{error, info, warn};
 
 use crate::logs::Partitions;
-use crate::logs::agenda::{Chore, Visit};
+use crate::logs::dirty_set::{MaintenanceTask, WorkItem};
 use crate::logs::hosted::{HostedPartition, Key, Partition};
 use crate::scheduling::Unpacking;
 
@@ -200,20 +200,20 @@ impl Cleaner<'_> {
         }
         let image = self.partitions.image();
         let mut jobs = Vec::new();
-        for visit in self.partitions.all_visits(Chore::Compaction) {
-            if !visit.config.cleanup_policy.compact {
-                visit.dismiss();
+        for work_item in self.partitions.all_visits(MaintenanceTask::Compaction) {
+            if !work_item.config.cleanup_policy.compact {
+                work_item.dismiss();
                 continue;
             }
             // A link compares the batches of both clusters before it switches.
-            if image.links().is_copy(visit.hosted.topic_id) {
+            if image.links().is_copy(work_item.hosted.topic_id) {
                 continue;
             }
             // A tombstone must outlast the older values in a history. The leader gives those runs up once it has all records.
-            if image.remote().log(visit.hosted.key()).is_none_or(|log| log.is_compacted) {
-                jobs.extend(self.job(&visit));
+            if image.remote().log(work_item.hosted.key()).is_none_or(|log| log.is_compacted) {
+                jobs.extend(self.job(&work_item));
             } else {
-                warn_of_history(&visit.hosted);
+                warn_of_history(&work_item.hosted);
             }
         }
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
@@ -223,9 +223,9 @@ impl Cleaner<'_> {
         is_free.then_some(job)
     }
 
-    /// Examines a log. It stays on the agenda unless only a change or a known time can make it need a round.
-    fn job(&self, visit: &Visit) -> Option<Job> {
-        let (hosted, config) = (&visit.hosted, &visit.config);
+    /// Examines a log. It stays on the dirty set unless only a change or a known time can make it need a round.
+    fn job(&self, work_item: &WorkItem) -> Option<Job> {
+        let (hosted, config) = (&work_item.hosted, &work_item.config);
         if self.partitions.compactions.taken.lock().contains(&hosted.key())
             || self.partitions.compactions.damaged.lock().contains(&hosted.key())
         {
@@ -235,7 +235,7 @@ impl Cleaner<'_> {
             let partition = hosted.lock_briefly().ok()?;
             let log = partition.log();
             if !partition.is_in_service() || hosted.oversized.applies_to(log) {
-                visit.end(None);
+                work_item.end(None);
                 return None;
             }
             let kept = self.keeps_expired_from(hosted, &partition, config);
@@ -254,7 +254,7 @@ impl Cleaner<'_> {
                 dirty_range,
             }),
             Ok(dirty_range) => {
-                visit.end(dirty_range.changes_at);
+                work_item.end(dirty_range.changes_at);
                 None
             }
             // Retention has deleted the segment in the meantime.

@@ -17,7 +17,7 @@ use storage::log::SegmentAge;
 use tracing::{debug, info, warn};
 
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::proposals::current_epoch;
 use crate::logs::topic::local_retention;
@@ -114,7 +114,7 @@ impl Partitions {
             self.dirs[hosted.log_dir()].want_checkpoints();
         }
         if partition.next_upload().is_some_and(|upload| upload.is_awaited) {
-            hosted.note_for(Chore::Upload);
+            hosted.note_for(MaintenanceTask::Upload);
         }
     }
 

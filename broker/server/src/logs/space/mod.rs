@@ -30,7 +30,7 @@ use super::Partitions;
 /// The interval at which the free space is checked.
 pub(super) const SPACE_CHECK: Duration = Duration::from_secs(1);
 
-/// Starts the tasks. Retention is a part of the [upkeep](super::upkeep) of each log dir.
+/// Starts the tasks. Retention is a part of the [maintenance](super::maintenance) of each log dir.
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &StoredBytes) {
     for log_dir in partitions.dirs.ids() {
         tasks.restarted("the relief of a disk", partitions, move |it| pressure::run(it, log_dir));

@@ -20,8 +20,8 @@ use super::deletion::{ONLY_OFFLOADS, segment_size};
 use super::remains::Remains;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::Key;
 use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
 
@@ -50,7 +50,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         }
         eraser.erase(partitions, log_dir).await;
         let is_due = round % PRESSURE_ROUNDS == 0 || dir.space.is_squeezed();
-        if is_due && partitions.agendas.has_listed(Chore::Rolling, log_dir) {
+        if is_due && partitions.dirty_sets.has_listed(MaintenanceTask::Rolling, log_dir) {
             partitions.round(move |partitions| partitions.roll_expendable(log_dir)).await;
         }
         let has_begun = !dir.space.is_under_pressure();
@@ -196,18 +196,18 @@ async fn ask_leaders(partitions: &Arc<Partitions>, replica: NodeId, starts: Star
 impl Partitions {
     /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole segment grows old. Blocks.
     fn roll_expendable(&self, log_dir: LogDirId) {
-        for visit in self.visits(Chore::Rolling, log_dir) {
-            if self.policy(&visit.hosted.id.topic, &visit.config).min_ms.is_none() {
-                visit.dismiss();
+        for work_item in self.visits(MaintenanceTask::Rolling, log_dir) {
+            if self.policy(&work_item.hosted.id.topic, &work_item.config).min_ms.is_none() {
+                work_item.dismiss();
                 continue;
             }
-            let Ok(mut partition) = visit.hosted.lock_briefly() else { continue };
+            let Ok(mut partition) = work_item.hosted.lock_briefly() else { continue };
             let log = partition.log();
             if log.active_bytes() >= (log.size_bytes() / 10).max(BUDGET_SEGMENT_BYTES_MIN as u64) {
-                // A failure fences the log, which the upkeep reports.
+                // A failure fences the log, which the maintenance reports.
                 drop(partition.log_mut().roll_if_there_is_room());
             } else {
-                visit.end(None);
+                work_item.end(None);
             }
         }
     }
@@ -238,7 +238,7 @@ impl Partitions {
                 && log.active_bytes() >= BUDGET_SEGMENT_BYTES_MIN as u64
                 && log.suspect_from().is_none()
             {
-                // A failure fences the log, which the upkeep reports.
+                // A failure fences the log, which the maintenance reports.
                 drop(partition.log_mut().roll_if_there_is_room());
             }
             let start = partition.log().segments().last()?.base_offset.get();

@@ -2,7 +2,7 @@
 //!
 //! | space | consists of | beyond the quota |
 //! |---|---|---|
-//! | spare | preallocated space, and the files of deleted segments | the upkeep of each log dir frees it |
+//! | spare | preallocated space, and the files of deleted segments | the maintenance of each log dir frees it |
 //! | trashed | deleted topics | the trash purges the oldest |
 //! | needed | the segments of live topics | writes are refused, and segments are rewritten without their deleted records |
 //!
@@ -21,8 +21,8 @@ use storage::log::Footprint;
 use super::StoredBytes;
 use super::deleted_topics::TrashRevision;
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
 use crate::logs::dirs::TrashedCopy;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::Topics;
 
 /// The number of files that even a log with one segment may have. The quota of partitions limits those.
@@ -63,20 +63,20 @@ impl Partitions {
     pub(crate) fn check_storage_quotas(&self, ledger: &mut StorageLedger, stored: &StoredBytes) {
         let is_new = self.follow_quotas(ledger);
         let mut changed = std::mem::take(&mut ledger.exceeded);
-        let visits = self.all_visits(Chore::Quota);
+        let visits = self.all_visits(MaintenanceTask::Quota);
         // Loaded in between, so that it has every log that a visit can still lock.
         let topics = Topics::clone(&self.registry.topics());
         for removed in topics.removed_since(&ledger.topics) {
             changed.extend(ledger.record(&removed.id, None));
         }
         ledger.topics = topics.clone();
-        for visit in visits {
-            let hosted = &visit.hosted;
+        for work_item in visits {
+            let hosted = &work_item.hosted;
             if ledger.limits(&hosted.id.topic).is_empty() {
-                visit.dismiss();
+                work_item.dismiss();
             } else if let Ok(footprint) = hosted.lock_briefly().map(|it| it.log().footprint()) {
                 changed.extend(ledger.record(&hosted.id, Some(footprint)));
-                visit.end(None);
+                work_item.end(None);
             }
         }
         if ledger.trash.advance(self) {
@@ -101,7 +101,7 @@ impl Partitions {
     }
 
     /// Notes the current quotas. If those for storage have changed, empties the ledger, puts the
-    /// logs with a quota on the agenda, and returns `true`.
+    /// logs with a quota on the dirty set, and returns `true`.
     fn follow_quotas(&self, ledger: &mut StorageLedger) -> bool {
         let image = self.image();
         let quotas = image.quotas();
@@ -112,7 +112,7 @@ impl Partitions {
             *ledger = StorageLedger { quotas: ledger.quotas.take(), ..StorageLedger::default() };
             for hosted in self.registry.partitions() {
                 if !ledger.limits(&hosted.id.topic).is_empty() {
-                    hosted.review_for(Chore::Quota);
+                    hosted.review_for(MaintenanceTask::Quota);
                 }
             }
         }

@@ -12,8 +12,8 @@ use tracing::{info, warn};
 
 use super::reclaim::Shortage;
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
 use crate::logs::dirs::LogDirId;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 /// A deadline that has always passed.
@@ -82,15 +82,15 @@ impl Partitions {
             let (log, start) = (partition.log(), partition.decided_start());
             (start, log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
         };
-        for visit in self.visits(Chore::Retention, log_dir) {
-            let hosted = &visit.hosted;
+        for work_item in self.visits(MaintenanceTask::Retention, log_dir) {
+            let hosted = &work_item.hosted;
             let Ok(mut partition) = hosted.lock_blocking() else { continue };
             if self.dirs[hosted.log_dir()].has_failed() {
                 continue;
             }
             let before = state(&partition);
-            match self.retain(hosted, partition.unnoticed(), &visit.config) {
-                Ok(deadline) if state(&partition) == before => visit.end(deadline),
+            match self.retain(hosted, partition.unnoticed(), &work_item.config) {
+                Ok(deadline) if state(&partition) == before => work_item.end(deadline),
                 Ok(_) => hosted.note_change(),
                 Err(error) => {
                     warn!(partition = %hosted.id, %error, "cannot delete old segments");

@@ -194,7 +194,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
             }
             must_limit = must_limit && limit_partitions(partitions).await;
         }
-        // A clock that is in doubt may be the wrong one, unless it is the only one.
+        // A clock that is unverified may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
         if peers.clock_check.wrong_by(now).is_none() {
             let misdated = expiry.misdated(now.instant, peers.date());

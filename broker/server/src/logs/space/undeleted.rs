@@ -33,15 +33,17 @@ impl Partitions {
         let Some(history) = image.trash().history(hosted.topic_id) else { return };
         let end = partition.offsets().end;
         let now = self.services.peers.date();
-        let fate = |producer, began| history.fate(producer, &hosted.id, began);
-        let are_ended =
-            hosted.write(|| partition.end_old_transactions(history.state.epoch, fate, now));
+        let transaction_outcome =
+            |producer, began| history.transaction_outcome(producer, &hosted.id, began);
+        let are_ended = hosted.write(|| {
+            partition.end_old_transactions(history.state.epoch, transaction_outcome, now)
+        });
         let markers = partition.offsets().end.get() - end.get();
         if markers > 0 {
             tracing::info!(partition = %hosted.id, markers, "ended the transactions that were open when the topic was deleted");
             self.flush_queue.enqueue(hosted);
         }
-        // A full disk may take the marker later. A failed one has fenced the log, which the upkeep reports.
+        // A full disk may take the marker later. A failed one has fenced the log, which the maintenance reports.
         if !are_ended.unwrap_or(false) {
             self.undeleted.lock().insert(hosted.id.clone(), Arc::clone(hosted));
             self.events.undeleted_waits.notify_one();

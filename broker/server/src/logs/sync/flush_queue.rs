@@ -14,7 +14,7 @@ use super::saturation::Saturation;
 use super::wake_queue::WakeQueue;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
-use crate::scheduling::turns::{Turn, Turns};
+use crate::scheduling::round_robin::{QueuePosition, RoundRobinQueue};
 
 /// The maximum time that an append stays unsynced if no producer waits for it.
 const LAZY_SYNC: Duration = Duration::from_millis(500);
@@ -54,7 +54,7 @@ pub(crate) struct SyncRequest {
 
 #[derive(Debug)]
 struct Lane {
-    waiting: SharedMutex<Turns<SyncRequest>>,
+    waiting: SharedMutex<RoundRobinQueue<SyncRequest>>,
     /// Has one permit for each request. Closed with the queue.
     count: Semaphore,
 }
@@ -66,7 +66,7 @@ impl Default for Lane {
 }
 
 impl Lane {
-    fn push(&self, turn: Turn, request: SyncRequest) {
+    fn push(&self, turn: QueuePosition, request: SyncRequest) {
         self.waiting.lock().push(turn, request);
         self.count.add_permits(1);
     }
@@ -151,7 +151,9 @@ impl FlushQueue {
 
     /// Adds a partition that is already marked as queued.
     fn push(&self, hosted: Arc<HostedPartition>) {
-        self.of(&hosted).new.push(Turn::First, SyncRequest { hosted, since: Instant::now() });
+        self.of(&hosted)
+            .new
+            .push(QueuePosition::First, SyncRequest { hosted, since: Instant::now() });
     }
 
     /// Passes a request to the segment flushers. The coordinators' partitions come first. Other topics take turns, and those that share
@@ -159,9 +161,9 @@ impl FlushQueue {
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
         let turn = match image.quotas().prefixes_of(topic).next() {
-            _ if image.is_own_topic(topic) => Turn::First,
-            Some(prefix) => Turn::Of(prefix.clone()),
-            None => Turn::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
+            _ if image.is_own_topic(topic) => QueuePosition::First,
+            Some(prefix) => QueuePosition::Of(prefix.clone()),
+            None => QueuePosition::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
         };
         self.of(&request.hosted).flushes.push(turn, request);
     }

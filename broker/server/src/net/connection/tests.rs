@@ -346,7 +346,7 @@ async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
     let mut honest = echo_at_cost_of(&memory_pools[0]);
     honest.send(&[&"n".repeat(150_000), "a"]).await;
     honest.receives("a").await;
-    assert!(started.elapsed() < REVIEW_INTERVAL);
+    assert!(started.elapsed() < CHECK_INTERVAL);
 }
 
 #[tokio::test(start_paused = true)]
@@ -378,21 +378,21 @@ async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charge
     let mut reader = echo_at_cost_of(&memory_pool);
     // The pipe takes 64 KiB of the responses.
     reader.send(&["a".repeat(10_000).as_str(); 10]).await;
-    tokio::time::sleep(REVIEW_INTERVAL * 2).await;
+    tokio::time::sleep(CHECK_INTERVAL * 2).await;
     assert!(memory_pool.held(MemoryCategory::Requests) >= 64_000);
     assert!(memory_pool.held(MemoryCategory::Responses) >= 30_000);
 }
 
-/// The review that an earlier request had planned closed the connection, however young the response was.
+/// The periodic check that an earlier request had planned closed the connection, however young the response was.
 #[tokio::test(start_paused = true)]
 async fn a_surplus_response_has_a_whole_second_to_be_sent() {
-    for (unread_for, is_closed) in [(REVIEW_INTERVAL / 2, false), (REVIEW_INTERVAL + SHORT, true)] {
+    for (unread_for, is_closed) in [(CHECK_INTERVAL / 2, false), (CHECK_INTERVAL + SHORT, true)] {
         let memory_pool = memory_pool();
         let (tell, awaited) = oneshot::channel();
         let echo = Echo { awaited: vec![awaited] };
         let mut served = serve_at_cost_of(memory_pool.clone(), echo, ROOMY, 100);
         served.send(&[&oversized("w")]).await;
-        tokio::time::sleep(REVIEW_INTERVAL * 3 / 4).await;
+        tokio::time::sleep(CHECK_INTERVAL * 3 / 4).await;
         let _others = memory_pool.reserve(MemoryCategory::Responses, 600_000);
         tell.send(()).expect("the request is waiting");
         tokio::time::sleep(unread_for).await;

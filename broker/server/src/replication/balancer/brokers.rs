@@ -22,7 +22,7 @@ use crate::Broker;
 const BATCH_MAX: usize = 8;
 
 /// The number of intervals between checks of a batch that has not finished.
-const PATIENCE_INTERVALS: u32 = 5;
+const TIMEOUT_INTERVALS: u32 = 5;
 
 /// Balances the load between the cluster's brokers.
 #[derive(Debug, Default)]
@@ -69,8 +69,8 @@ impl BrokerBalancer {
     pub(super) async fn supervise(&mut self, broker: &Broker) {
         let (image, now) = (broker.image(), broker.platform.clock.instant());
         let interval = broker.config().replication.cluster_balance_interval;
-        let patience = interval.saturating_mul(PATIENCE_INTERVALS);
-        if self.started.is_empty() || now.since(self.supervised_at) < patience {
+        let max_wait = interval.saturating_mul(TIMEOUT_INTERVALS);
+        if self.started.is_empty() || now.since(self.supervised_at) < max_wait {
             return;
         }
         self.supervised_at = now;

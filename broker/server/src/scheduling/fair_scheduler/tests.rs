@@ -48,7 +48,7 @@ impl Fixture {
             }
             Poll::Ready(())
         };
-        queue.poll_turn(&mut Context::from_waker(&waker), turn).is_ready()
+        queue.poll_time_slice(&mut Context::from_waker(&waker), turn).is_ready()
     }
 
     /// Returns the connections that were woken since the last call.
@@ -183,7 +183,7 @@ async fn every_event_is_handled() {
                 }
                 Poll::Ready(())
             };
-            poll_fn(|cx| queue.poll_turn(cx, &mut turn)).await;
+            poll_fn(|cx| queue.poll_time_slice(cx, &mut turn)).await;
             sender.await.expect("it ends");
             seen
         })

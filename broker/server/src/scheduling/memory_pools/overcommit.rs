@@ -10,7 +10,7 @@ use super::{MemoryPool, Reservation};
 /// The time for which an overcommit may keep another tenant waiting. Clients give up after 30 seconds, and lose their place.
 pub(crate) const OVERCOMMIT_TIME_SLICE: Duration = Duration::from_secs(10);
 
-const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The limit of the overcommit that a reservation has, if it has one. It does not borrow the reservation, so the work may own that.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl OvercommitLimit {
     pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {
-            match timeout(REVIEW_INTERVAL, &mut work).await {
+            match timeout(CHECK_INTERVAL, &mut work).await {
                 Ok(result) => return Some(result),
                 Err(_) if self.is_exceeded() => return None,
                 Err(_) => {}

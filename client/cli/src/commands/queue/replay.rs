@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use clap::{Args, ValueEnum};
 use client::error::Kind;
-use client::replay::{self, FailedLetter, Partitioning, Report, Run};
+use client::replay::{self, FailedDeadLetter, Partitioning, Report, Run};
 use protocol::ErrorCode;
 
 use crate::brokers::BrokerArgs;
@@ -183,7 +183,7 @@ impl Replay {
     }
 }
 
-fn announce(FailedLetter { partition, offset, why }: &FailedLetter) -> io::Result<()> {
+fn announce(FailedDeadLetter { partition, offset, why }: &FailedDeadLetter) -> io::Result<()> {
     try_print_error(format!("warning: cannot replay offset {offset} of {partition}: {why}"))
 }
 

@@ -33,7 +33,7 @@ pub struct Delete {
 }
 
 /// A subject or a version that exists.
-struct Doomed {
+struct DeletionTarget {
     path: String,
     /// Its name in messages.
     name: String,
@@ -45,7 +45,7 @@ impl Delete {
         let (mut all, mut outcome) = (Vec::new(), Outcome::default());
         for subject in &self.subjects {
             match self.find(&endpoint, subject).await {
-                Ok(doomed) => all.push(doomed),
+                Ok(targets) => all.push(targets),
                 Err(error) => outcome.failed(endpoint.explain(&subject.name, error).await),
             }
         }
@@ -54,7 +54,7 @@ impl Delete {
             let names = Vec::from_iter(all.iter().map(|it| it.name.as_str())).join(", ");
             self.confirm.ask_about(&endpoint.name, &format!("delete {names}{manner}?"))?;
         }
-        for Doomed { path, name } in all {
+        for DeletionTarget { path, name } in all {
             if self.confirm.dry_run {
                 writeln!(out, "would delete {name}{manner}")?;
                 continue;
@@ -74,16 +74,16 @@ impl Delete {
         &self,
         endpoint: &Endpoint,
         subject: &SubjectArg,
-    ) -> Result<Doomed, RegistryError> {
+    ) -> Result<DeletionTarget, RegistryError> {
         let name = &subject.name;
         let Some(version) = subject.version else {
             let count = counted(endpoint.versions(name, self.permanent).await?.len(), "version");
             let path = subject_path(name);
-            return Ok(Doomed { path, name: format!("subject \"{name}\" with {count}") });
+            return Ok(DeletionTarget { path, name: format!("subject \"{name}\" with {count}") });
         };
         let number = Stored::read(endpoint, name, version).await?.version;
         let path = version_path(name, number);
-        Ok(Doomed { path, name: format!("version {number} of \"{name}\"") })
+        Ok(DeletionTarget { path, name: format!("version {number} of \"{name}\"") })
     }
 
     async fn delete(&self, endpoint: &Endpoint, path: &str) -> Result<(), RegistryError> {

@@ -17,7 +17,7 @@ use crate::sim::topics::partitions_of;
 use crate::sim::world::World;
 
 /// The time for which clients retry.
-const PATIENCE: Duration = Duration::from_secs(8);
+const TIMEOUT: Duration = Duration::from_secs(8);
 /// The user whose permissions change.
 const USER: &str = "User:ada";
 
@@ -83,7 +83,7 @@ impl Site {
     /// Returns a new client, which has no cached metadata.
     pub(super) fn client(&mut self) -> Cluster {
         self.clients += 1;
-        self.world.cluster_for(self.clients, PATIENCE)
+        self.world.cluster_for(self.clients, TIMEOUT)
     }
 
     pub(super) fn admin(&mut self) -> Admin {
@@ -97,9 +97,9 @@ impl Site {
     ) -> Producer {
         let options = ProducerOptions {
             transactional_id: transactional_id.map(str::to_owned),
-            transaction_timeout: 4 * PATIENCE,
-            delivery_timeout: PATIENCE,
-            ack_timeout: PATIENCE / 2,
+            transaction_timeout: 4 * TIMEOUT,
+            delivery_timeout: TIMEOUT,
+            ack_timeout: TIMEOUT / 2,
             create_topics,
             ..ProducerOptions::default()
         };

@@ -22,7 +22,7 @@ use crate::sim::topics::{partitions_of, topic};
 use crate::sim::world::World;
 
 /// The time after which a client gives up on a step.
-const PATIENCE: Duration = Duration::from_secs(8);
+const TIMEOUT: Duration = Duration::from_secs(8);
 /// The longest wait of a poll, and the pause after an error.
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -228,8 +228,8 @@ impl Client {
 pub(super) fn producer(cluster: Cluster, transactional_id: Option<String>) -> Producer {
     let options = ProducerOptions {
         transactional_id,
-        transaction_timeout: 2 * PATIENCE,
-        delivery_timeout: PATIENCE,
+        transaction_timeout: 2 * TIMEOUT,
+        delivery_timeout: TIMEOUT,
         compression: Compression::None,
         create_topics: false,
         ..ProducerOptions::default()
@@ -278,6 +278,6 @@ async fn forward(producer: &Producer, records: &[Consumed], to: &str) -> Option<
 pub(super) fn attempt<T, E>(
     step: impl Future<Output = Result<T, E>>,
 ) -> impl Future<Output = Option<T>> {
-    let limited = timeout(PATIENCE, Box::pin(step));
+    let limited = timeout(TIMEOUT, Box::pin(step));
     async move { limited.await.ok()?.ok() }
 }

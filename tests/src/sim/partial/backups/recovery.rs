@@ -26,7 +26,7 @@ use super::ledger::{
 };
 use crate::sim::history::Mark;
 use crate::sim::network::Ways;
-use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::partial::stage::{Stage, TIMEOUT};
 use crate::sim::process::{Crash, Process};
 use crate::sim::shape::{Role, Shape};
 use crate::sim::world::World;
@@ -114,7 +114,7 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
         consumer.seek_to(of, OffsetAt::Start);
         found.logs.insert(of.clone(), Log::default());
     }
-    let limit = Instant::now() + PATIENCE;
+    let limit = Instant::now() + TIMEOUT;
     while let Some((of, _)) = logs.iter().find(|(of, log)| consumer.position(of) < Some(log.end)) {
         ensure!(Instant::now() < limit, "{of} ends at {:?}", consumer.position(of));
         for record in consumer.poll(Duration::from_millis(200)).await.context("a reader fails")? {
@@ -141,7 +141,7 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
 
 /// Claims the backups of a cluster that is gone, so that the garbage collections begin again.
 pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
-    let (admin, limit) = (stage.admin(), Instant::now() + PATIENCE);
+    let (admin, limit) = (stage.admin(), Instant::now() + TIMEOUT);
     loop {
         let keys = stage.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
         let request = ClaimBackups { keys, accepts_loss: true };
@@ -173,7 +173,7 @@ impl Survivor {
     /// Writes the first half. Returns `None` if a fault prevents that.
     pub(super) async fn begin(world: &World, ledger: &SharedLedger) -> Option<Self> {
         let route = Arc::new(Route(Mutex::new(world.network.ways_of("client"))));
-        let mut options = world.options(world.shape.brokers(), 0, PATIENCE);
+        let mut options = world.options(world.shape.brokers(), 0, TIMEOUT);
         options.platform.connector = Arc::<Route>::clone(&route);
         let producer = producer(Cluster::lazily(options), Some("survivor".into()));
         attempt(producer.init_transactions()).await?;

@@ -18,7 +18,7 @@ use super::faults::{
     BACKUP_COORDINATOR, cut_off_controllers, disturb, elect, other_follower, reassign,
 };
 use crate::sim::network::Trouble;
-use crate::sim::partial::stage::{PATIENCE, PROMPTLY};
+use crate::sim::partial::stage::{PROMPTLY, TIMEOUT};
 use crate::sim::store::{Gate, StoreFault};
 
 /// The topic whose leader changes.
@@ -51,7 +51,7 @@ async fn stop_backup_coordinator(scene: &mut Scene<'_>) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.close(Gate::Backup, 0);
     scene.until("the backup coordinator sends a backup", |_| bucket.holds_a_request()).await?;
-    bucket.fail(StoreFault::Refuses, PATIENCE);
+    bucket.fail(StoreFault::Refuses, TIMEOUT);
     bucket.open();
     Ok(())
 }

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::ledger::{Ledger, RECORD_BYTES, delete, offsets};
 use super::log_dir;
-use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::partial::stage::{Stage, TIMEOUT};
 
 /// `storage.min.free.bytes`.
 pub(super) const RESERVE: u64 = 4 << 20;
@@ -127,7 +127,7 @@ pub(super) async fn tenant(stage: &mut Stage, ledger: &mut Ledger) -> Result<()>
     for number in 0..6 {
         let name = format!("team-b.{number}");
         let of = stage.create(NewTopic::new(&name), &stage.world.shape.brokers()).await?;
-        stage.write(&of, (2, RECORD_BYTES), PATIENCE).await?;
+        stage.write(&of, (2, RECORD_BYTES), TIMEOUT).await?;
         ids.push(delete(stage, &name).await?);
         ledger.watch(stage, 1).await?;
     }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::ledger::delete;
 use super::{any_node, halt};
-use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::partial::stage::{Stage, TIMEOUT};
 use crate::sim::topics::topic;
 
 const WITNESS: &str = "witness";
@@ -50,7 +50,7 @@ impl Application {
         let value = format!("{}-{}", self.id, self.count);
         for name in name.into_iter().chain([WITNESS]) {
             let record = Record::new(topic(name), value.clone());
-            timeout(PATIENCE, self.producer.write(record)).await.ok()?.ok()?;
+            timeout(TIMEOUT, self.producer.write(record)).await.ok()?.ok()?;
         }
         Some(value)
     }
@@ -156,13 +156,13 @@ async fn disturb(stage: &mut Stage) -> Result<()> {
 /// Returns the committed values of a topic. No transaction may stay open in it.
 async fn read(stage: &mut Stage, name: &str) -> Result<BTreeSet<String>> {
     let of = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
-    stage.write(&of, (1, 1), PATIENCE).await?;
+    stage.write(&of, (1, 1), TIMEOUT).await?;
     let last = stage.acknowledged[&of].keys().next_back().copied();
     let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(stage.world.cluster_without(None), options);
     consumer.assign([of]);
-    let (limit, mut values) = (Instant::now() + 2 * PATIENCE, BTreeSet::new());
+    let (limit, mut values) = (Instant::now() + 2 * TIMEOUT, BTreeSet::new());
     loop {
         ensure!(Instant::now() < limit, "a transaction stays open in {name}");
         for record in consumer.poll(Duration::from_secs(1)).await? {

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::ledger::Ledger;
 use crate::sim::history::Event;
-use crate::sim::partial::stage::PATIENCE;
+use crate::sim::partial::stage::TIMEOUT;
 use crate::sim::world::World;
 
 /// The subjects that are never deleted. Only the last one requires compatibility.
@@ -152,7 +152,7 @@ impl<'a> Client<'a> {
 
     /// Repeats a request until the broker gives a verdict, which must have this status.
     async fn insist(&self, broker: NodeId, request: &CallRegistry, wanted: i16) -> Result<Value> {
-        let limit = Instant::now() + PATIENCE;
+        let limit = Instant::now() + TIMEOUT;
         loop {
             match self.ask(broker, request).await {
                 Some((status @ (OK | NOT_FOUND), body)) => {

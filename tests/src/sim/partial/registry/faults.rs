@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::sim::network::{Trouble, Way};
 use crate::sim::partial::losses::{any_node, halt};
-use crate::sim::partial::stage::{PATIENCE, Stage};
+use crate::sim::partial::stage::{Stage, TIMEOUT};
 use crate::sim::process::Crash;
 
 const FAULTS: usize = 3;
@@ -61,7 +61,7 @@ async fn strike(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
                 stage.world.network.cut(None, 0.3);
                 pause(stage, 200).await;
             }
-            stage.world.network.stall(0.3, PATIENCE);
+            stage.world.network.stall(0.3, TIMEOUT);
         }
     }
     pause(stage, 8_000).await;
@@ -80,7 +80,7 @@ async fn lose_in_sync_replicas(stage: &mut Stage, of: &TopicPartition) -> Result
         replace_disk(stage, id);
     }
     stage.start_stopped().await?;
-    let limit = Instant::now() + PATIENCE;
+    let limit = Instant::now() + TIMEOUT;
     while !is_whole(&stage.partition(of)) {
         ensure!(Instant::now() < limit, "{of} does not recover: {:?}", stage.partition(of));
         if stage.partition(of).leader.is_none() {

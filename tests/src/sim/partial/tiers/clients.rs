@@ -24,7 +24,7 @@ use crate::sim::world::World;
 pub(super) const SHARERS: &str = "sharers";
 
 /// The time after which a producer gives up on a step.
-const PATIENCE: Duration = Duration::from_secs(8);
+const TIMEOUT: Duration = Duration::from_secs(8);
 /// The longest wait of a poll, and the pause after an error.
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -95,7 +95,10 @@ impl Client {
         if self.rng.random_ratio(1, 3) {
             return succeeds(producer.abort_transaction()).await;
         }
-        self.ledger.book().uncommitted.extend(marks.iter().map(|it| (*it, Uncommitted::InDoubt)));
+        self.ledger
+            .book()
+            .uncommitted
+            .extend(marks.iter().map(|it| (*it, Uncommitted::Unverified)));
         let is_committed = succeeds(producer.commit_transaction()).await;
         if is_committed {
             self.ledger.book().uncommitted.retain(|mark, _| !marks.contains(mark));
@@ -106,8 +109,8 @@ impl Client {
     fn producer(&self, transactional_id: Option<String>) -> Producer {
         let options = ProducerOptions {
             transactional_id,
-            transaction_timeout: 2 * PATIENCE,
-            delivery_timeout: PATIENCE,
+            transaction_timeout: 2 * TIMEOUT,
+            delivery_timeout: TIMEOUT,
             compression: Compression::None,
             create_topics: false,
             ..ProducerOptions::default()
@@ -136,7 +139,7 @@ impl Client {
     async fn send(&self, producer: &Producer, mark: Mark) -> bool {
         let record = Record::new(self.ledger.of.topic.clone(), mark.to_value(RECORD_BYTES));
         let sent = Instant::now();
-        let written = timeout(PATIENCE, producer.write(record)).await;
+        let written = timeout(TIMEOUT, producer.write(record)).await;
         let Some(offset) = written.ok().and_then(|it| it.ok()?.offset) else { return false };
         let noted = self.ledger.book().acknowledge(offset, mark, sent);
         self.report(noted);
@@ -236,7 +239,7 @@ impl Client {
             }
             sleep(PAUSE).await;
         }
-        drop(timeout(PATIENCE, consumer.close()).await);
+        drop(timeout(TIMEOUT, consumer.close()).await);
     }
 
     fn report(&self, checked: Result<()>) {
@@ -247,5 +250,5 @@ impl Client {
 }
 
 async fn succeeds<T, E>(step: impl Future<Output = Result<T, E>>) -> bool {
-    timeout(PATIENCE, step).await.is_ok_and(|result| result.is_ok())
+    timeout(TIMEOUT, step).await.is_ok_and(|result| result.is_ok())
 }

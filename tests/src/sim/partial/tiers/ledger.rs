@@ -63,7 +63,7 @@ pub(super) enum Uncommitted {
     /// Its producer has not asked for a commit.
     Withheld,
     /// Its producer has asked for a commit, and has got no confirmation.
-    InDoubt,
+    Unverified,
 }
 
 /// The facts that clients and checks have collected.

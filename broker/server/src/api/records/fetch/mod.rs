@@ -39,7 +39,7 @@ use self::reader::{rack_peers, reader};
 use self::request::{is_valid, limits, session_request};
 use self::response::Responder;
 use self::results::{PartitionResult, Records};
-use super::fetch_sessions::{Key, PassId, Terms};
+use super::fetch_sessions::{FetchParameters, Key, PassId};
 use super::leader_hints;
 use super::resources::affordable_bytes;
 use crate::Broker;
@@ -259,12 +259,13 @@ impl FetchContext {
         };
         let pass_id = match self.responder.session().cloned() {
             Some(session) => {
-                let (terms, has_headroom) = (self.terms(&image), visits.pass.has_headroom());
+                let (parameters, has_headroom) =
+                    (self.parameters(&image), visits.pass.has_headroom());
                 let mut session = session.lock();
                 if session.partitions() > 0 {
                     visits.pass.note_unvisited();
                 }
-                session.pass(terms, has_headroom, |key, wanted, subscription| {
+                session.pass(parameters, has_headroom, |key, wanted, subscription| {
                     self.visit(&mut visits, (key.clone(), wanted), Some(subscription));
                     visits.pass.has_headroom()
                 })
@@ -293,10 +294,10 @@ impl FetchContext {
 
     /// Returns everything outside a partition that [`Self::visit`] depends on. Quotas and throttles do not count: they only withhold
     /// records, and a partition with records is not idle.
-    fn terms(&self, image: &Image) -> Terms {
+    fn parameters(&self, image: &Image) -> FetchParameters {
         let FetchLimits { reader, followers_serve, .. } = self.limits;
         let has_links = matches!(reader, Reader::Consumer(_)) && !image.links().is_empty();
-        Terms {
+        FetchParameters {
             reader,
             followers_serve,
             rack_peers: self.rack_peers.clone(),

@@ -49,7 +49,7 @@ pub(crate) struct Session {
     /// The number of passes so far.
     passes: u64,
     /// The terms of the last pass.
-    terms: Option<Terms>,
+    parameters: Option<FetchParameters>,
     reservation: Reservation,
 }
 
@@ -89,7 +89,7 @@ pub(crate) struct Report {
 
 /// Everything outside an idle partition that its result depends on. A change makes all partitions due.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Terms {
+pub(crate) struct FetchParameters {
     pub(crate) reader: Reader,
     pub(crate) followers_serve: bool,
     pub(crate) rack_peers: Vec<NodeId>,
@@ -126,7 +126,7 @@ impl Session {
             ready,
             first: 0,
             passes: 0,
-            terms: None,
+            parameters: None,
             reservation,
         })
     }
@@ -209,16 +209,16 @@ impl Session {
     /// fails, and returns whether the response still has headroom.
     pub(crate) fn pass(
         &mut self,
-        terms: Terms,
+        parameters: FetchParameters,
         mut has_headroom: bool,
         mut read: impl FnMut(&Key, &PartitionRequest, Subscription<'_>) -> bool,
     ) -> PassId {
         let Changes { slots, wakes } = self.ready.take();
         slots.into_iter().for_each(|slot| self.make_due(slot));
-        if self.terms.as_ref().is_some_and(|known| *known != terms) {
+        if self.parameters.as_ref().is_some_and(|known| *known != parameters) {
             (0..self.partitions.len()).for_each(|slot| self.make_due(slot));
         }
-        self.terms = Some(terms);
+        self.parameters = Some(parameters);
         self.passes += 1;
         let first = self.first;
         let place = |slot: &usize| slot.wrapping_sub(first);

@@ -14,7 +14,7 @@ use protocol::messages::ShareFetchRequest;
 use tokio::time::{Instant, timeout_at};
 
 use super::opening;
-use super::seat::{Delivery, Seat};
+use super::queue_slot::{Delivery, QueueSlot};
 use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::call::Call;
@@ -25,7 +25,7 @@ use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
 use crate::logs::remote::cache::{Arrival, NotRead};
-use crate::queues::bell::Bell;
+use crate::queues::notifier::Notifier;
 use crate::queues::partition::{Attachment, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
 use crate::scheduling::{OversizePermit, Reservation};
@@ -40,7 +40,7 @@ const ERROR_DELAY: Duration = Duration::from_millis(50);
 const SCATTERED_BYTES_MIN: usize = 256 << 10;
 
 /// The offset at which a window wants a fetch to read, and the settings of its group.
-struct Turn {
+struct ReadPosition {
     from: i64,
     settings: Arc<GroupSettings>,
     /// The estimated size of the records to read.
@@ -49,7 +49,7 @@ struct Turn {
     open_from: Option<i64>,
 }
 
-impl Turn {
+impl ReadPosition {
     /// Plans a read of somewhat more than `records`, which ends before a long run of finished ones.
     fn new(state: &State, from: i64, records: i64) -> Option<Self> {
         let (window, settings) = (state.window.as_ref()?, Arc::clone(&state.settings));
@@ -79,11 +79,11 @@ pub(super) struct Acquisition {
     /// The bytes of records for which the tenant had room, and the permit for a larger first batch.
     affordable_bytes: usize,
     oversize: Option<OversizePermit>,
-    bell: Arc<Bell>,
+    notifier: Arc<Notifier>,
     /// The records that are on their way from the store. They are acquired only when they have arrived.
     arrivals: Vec<Arrival>,
     /// The partitions, in the order in which they are read.
-    seats: Vec<(Place, Result<Seat, ErrorCode>)>,
+    queue_slots: Vec<(Place, Result<QueueSlot, ErrorCode>)>,
     /// The number of records that the member has asked for, and the number that it may take although others wait.
     records_max: i64,
     quick_records: i64,
@@ -122,9 +122,9 @@ impl Acquisition {
             memory,
             affordable_bytes,
             oversize: None,
-            bell: Arc::default(),
+            notifier: Arc::default(),
             arrivals: Vec::new(),
-            seats: Vec::new(),
+            queue_slots: Vec::new(),
             records_max: request.max_records.into(),
             quick_records,
             demand: Demand { member: Arc::clone(&session.holder), records: 0, has_others: false },
@@ -137,15 +137,17 @@ impl Acquisition {
             broker,
             session,
         };
-        this.seats = places
+        this.queue_slots = places
             .into_iter()
-            .map(|place| (place, exchange.authorize_topic(place.0).and_then(|()| this.seat(place))))
+            .map(|place| {
+                (place, exchange.authorize_topic(place.0).and_then(|()| this.queue_slot(place)))
+            })
             .collect();
         this
     }
 
-    /// Returns a seat at a share-partition, and attaches the session to it if needed.
-    fn seat(&self, place: Place) -> Result<Seat, ErrorCode> {
+    /// Returns a queue slot at a share-partition, and attaches the session to it if needed.
+    fn queue_slot(&self, place: Place) -> Result<QueueSlot, ErrorCode> {
         let known =
             self.session.state.lock().partitions.get(&place).and_then(|it| it.attachment.clone());
         let attachment = match known.filter(|it| !it.share.is_closed()) {
@@ -166,7 +168,7 @@ impl Acquisition {
                 attachment
             }
         };
-        Ok(Seat::new(attachment, Arc::clone(&self.bell)))
+        Ok(QueueSlot::new(attachment, Arc::clone(&self.notifier)))
     }
 
     /// Returns the records and the errors of the partitions that have any, and the permit if they
@@ -174,11 +176,13 @@ impl Acquisition {
     pub(super) async fn run(
         mut self,
     ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
-        let (mut seats, mut has_ended) =
-            (std::mem::take(&mut self.seats), self.session.has_ended.subscribe());
+        let (mut queue_slots, mut has_ended) =
+            (std::mem::take(&mut self.queue_slots), self.session.has_ended.subscribe());
         let loaded_by = Instant::now() + LOAD_WAIT;
-        for Attachment { share, round, .. } in
-            seats.iter().flat_map(|(_, seat)| seat).map(|seat| &*seat.attachment)
+        for Attachment { share, round, .. } in queue_slots
+            .iter()
+            .flat_map(|(_, queue_slot)| queue_slot)
+            .map(|queue_slot| &*queue_slot.attachment)
         {
             if share.with(|state| state.state_failure.is_none()) {
                 drop(timeout_at(loaded_by, share.confirmed(*round)).await);
@@ -187,40 +191,44 @@ impl Acquisition {
         let mut reseated = BTreeSet::new();
         let (broker, group) = (Arc::clone(&self.broker), Arc::clone(self.session.group()));
         let mut hint = std::pin::pin!(broker.shares.hints.await_hint(&group));
-        while !*has_ended.borrow_and_update() && self.may_still_read(&seats) {
+        while !*has_ended.borrow_and_update() && self.may_still_read(&queue_slots) {
             let (is_last, mut wake_at) = (Instant::now() >= self.deadline, self.deadline);
-            self.demand.records = self.allowance(&seats);
-            for (place, seat) in &mut seats {
-                if seat.as_ref().is_ok_and(|seat| seat.attachment.share.is_closed()) {
+            self.demand.records = self.allowance(&queue_slots);
+            for (place, queue_slot) in &mut queue_slots {
+                if queue_slot
+                    .as_ref()
+                    .is_ok_and(|queue_slot| queue_slot.attachment.share.is_closed())
+                {
                     // A broker that is stopping closes each new one at once.
-                    *seat = if reseated.insert(*place) {
-                        self.seat(*place)
+                    *queue_slot = if reseated.insert(*place) {
+                        self.queue_slot(*place)
                     } else {
                         Err(ErrorCode::NotLeaderOrFollower)
                     };
                 }
-                let Ok(open) = seat else { continue };
+                let Ok(open) = queue_slot else { continue };
                 let pause = self
                     .meter
                     .as_ref()
                     .map(|meter| meter.withholds(&open.attachment.share.hosted.id.topic));
                 if let Some(pause) = pause.filter(|pause| !pause.is_zero()) {
                     // The other members must not wait for this one's quota.
-                    (*seat, wake_at) = (self.seat(*place), wake_at.min(Instant::now() + pause));
+                    (*queue_slot, wake_at) =
+                        (self.queue_slot(*place), wake_at.min(Instant::now() + pause));
                 } else if let Err(code) = self.visit(*place, open, is_last).await {
-                    *seat = Err(code);
+                    *queue_slot = Err(code);
                 }
             }
             if is_last || !self.deliveries.is_empty() {
                 break;
-            } else if seats.iter().any(|(_, seat)| seat.is_err()) {
+            } else if queue_slots.iter().any(|(_, queue_slot)| queue_slot.is_err()) {
                 self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
             }
             let is_empty = self.arrivals.is_empty();
             let arrival = Box::pin(Arrival::first_of(std::mem::take(&mut self.arrivals)));
             tokio::select! {
                 biased;
-                _ = timeout_at(wake_at.min(self.deadline), self.bell.0.notified()) => {}
+                _ = timeout_at(wake_at.min(self.deadline), self.notifier.0.notified()) => {}
                 _ = has_ended.changed() => {}
                 () = arrival => {}
                 () = &mut hint, if is_empty => self.deadline = Instant::now(),
@@ -229,23 +237,26 @@ impl Acquisition {
         if let records @ 1.. = self.deliveries.values().flatten().map(Delivery::records).sum() {
             self.session.state.lock().pace.note_delivery(Instant::now(), records);
         }
-        self.deliveries
-            .extend(seats.into_iter().filter_map(|(place, seat)| Some((place, Err(seat.err()?)))));
+        self.deliveries.extend(
+            queue_slots
+                .into_iter()
+                .filter_map(|(place, queue_slot)| Some((place, Err(queue_slot.err()?)))),
+        );
         (self.deliveries, self.oversize)
     }
 
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting ones their parts of the backlog.
-    fn allowance(&self, seats: &[(Place, Result<Seat, ErrorCode>)]) -> i64 {
+    fn allowance(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> i64 {
         if self.records_max <= self.quick_records {
             return self.records_max;
         }
         let (mut backlog, mut fetches) = (0_u64, 1);
-        for seat in seats.iter().flat_map(|(_, seat)| seat) {
-            let share = &seat.attachment.share;
+        for queue_slot in queue_slots.iter().flat_map(|(_, queue_slot)| queue_slot) {
+            let share = &queue_slot.attachment.share;
             let Ok(offsets) = share.check_leader() else { continue };
             share.with(|state| {
                 backlog += state.backlog(&offsets).unwrap_or(0).unsigned_abs();
-                fetches = fetches.max(state.seats);
+                fetches = fetches.max(state.queue_slots);
             });
         }
         match fetches {
@@ -256,37 +267,38 @@ impl Acquisition {
     }
 
     /// Returns whether the member still has the permissions with which its fetch began. If not, its next fetch gets the error.
-    fn may_still_read(&self, seats: &[(Place, Result<Seat, ErrorCode>)]) -> bool {
+    fn may_still_read(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> bool {
         let image = self.broker.image();
         let may_read =
             |resource, name: &str| self.permissions.may_still_read(&image, resource, name);
-        let mut open = seats.iter().flat_map(|(_, seat)| seat);
+        let mut open = queue_slots.iter().flat_map(|(_, queue_slot)| queue_slot);
         may_read(ResourceType::Group, self.session.group())
-            && open
-                .all(|seat| may_read(ResourceType::Topic, &seat.attachment.share.hosted.id.topic))
+            && open.all(|queue_slot| {
+                may_read(ResourceType::Topic, &queue_slot.attachment.share.hosted.id.topic)
+            })
     }
 
     /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch does not wait for its turn.
     async fn visit(
         &mut self,
         place: Place,
-        seat: &mut Seat,
+        queue_slot: &mut QueueSlot,
         is_last: bool,
     ) -> Result<(), ErrorCode> {
         if self.demand.records <= 0 || self.bytes_left == 0 {
             return Ok(());
         }
-        let share = Arc::clone(&seat.attachment.share);
+        let share = Arc::clone(&queue_slot.attachment.share);
         let offsets = share.check_leader()?;
         let lease = self.broker.peers.lease.current();
         if !lease.is_confirmed() {
             share.hosted.lock_briefly()?.leader_under(&lease)?;
         }
-        let is_new = !std::mem::replace(&mut seat.is_queued, true);
+        let is_new = !std::mem::replace(&mut queue_slot.is_queued, true);
         let turn = share.with(|state| {
             state.window.iter_mut().for_each(|window| window.follow_log_start(offsets.start.get()));
-            let from = state.take_turn(&seat.watch.bell, is_new, is_last)?;
-            Turn::new(state, from, self.demand.records)
+            let from = state.take_turn(&queue_slot.watch.notifier, is_new, is_last)?;
+            ReadPosition::new(state, from, self.demand.records)
         });
         let Some(turn) = turn else { return Ok(()) };
         let mut chunk = self.read(&share, &turn, &offsets, is_last).await?;
@@ -301,10 +313,10 @@ impl Acquisition {
         }
         let Some(chunk) = chunk.filter(|chunk| self.may_send(chunk)) else {
             self.oversize.take_if(|_| self.deliveries.is_empty());
-            seat.watch.park(Some(&offsets));
+            queue_slot.watch.park(Some(&offsets));
             return Ok(());
         };
-        let acquired = self.acquire(seat, &turn, &chunk).await?;
+        let acquired = self.acquire(queue_slot, &turn, &chunk).await?;
         if !acquired.is_empty() {
             let bytes = opening::select(
                 &self.broker,
@@ -317,7 +329,7 @@ impl Acquisition {
             let count = acquired[0].count;
             let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
-            let (attachment, round) = (Arc::clone(&seat.attachment), seat.round);
+            let (attachment, round) = (Arc::clone(&queue_slot.attachment), queue_slot.round);
             self.memory.resize(self.memory.bytes() + bytes.len());
             // A fetch that may wait for more must not keep deleted files on the disk.
             let may_wait = self.memory.bytes() < self.bytes_min;
@@ -342,7 +354,7 @@ impl Acquisition {
     async fn read(
         &mut self,
         share: &SharePartition,
-        turn: &Turn,
+        turn: &ReadPosition,
         offsets: &Offsets,
         is_last: bool,
     ) -> Result<Option<Chunk>, ErrorCode> {
@@ -370,11 +382,11 @@ impl Acquisition {
     /// Shows the batches to the window. If it only skips or notes them, the fetch makes another attempt.
     async fn acquire(
         &self,
-        seat: &Seat,
-        turn: &Turn,
+        queue_slot: &QueueSlot,
+        turn: &ReadPosition,
         chunk: &Chunk,
     ) -> Result<Vec<Acquired>, ErrorCode> {
-        let share = &seat.attachment.share;
+        let share = &queue_slot.attachment.share;
         // The window must know the offsets that compaction has removed, or it would deliver them.
         let has_gaps = chunk.batches.iter().any(opening::has_gaps);
         let open_from = turn.open_from.or(has_gaps.then_some(turn.from));
@@ -389,7 +401,7 @@ impl Acquisition {
             let (acquired, next) =
                 (window.acquire(&self.demand, time, turn.from, &batches), window.wanted());
             state.has_delivered |= !acquired.is_empty();
-            if !acquired.is_empty() && state.next_round() == seat.round {
+            if !acquired.is_empty() && state.next_round() == queue_slot.round {
                 state.want_round();
             }
             (acquired, next)
@@ -397,7 +409,7 @@ impl Acquisition {
         // There are new locks or delays to end.
         share.changed.send_replace(());
         if acquired.is_empty() && next.is_some_and(|next| next != turn.from) {
-            self.bell.0.notify_one();
+            self.notifier.0.notify_one();
             platform::wakes::yield_now().await;
         }
         Ok(acquired)

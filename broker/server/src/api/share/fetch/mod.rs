@@ -5,7 +5,7 @@
 
 mod acquisition;
 mod opening;
-mod seat;
+mod queue_slot;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use self::acquisition::Acquisition;
-use self::seat::Delivery;
+use self::queue_slot::Delivery;
 use super::exchange::{self, CLOSE, Exchange, OPEN, by_topic};
 use crate::access::clients::{Activity, Direction};
 use crate::api::forward::code_and_message;

@@ -8,7 +8,7 @@ use storage::log::Excerpt;
 use storage::remote::RemoteUpdate;
 
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Key};
 use crate::logs::remote::proposals::current_epoch;
 use crate::logs::remote::upload::is_uploaded;
@@ -37,11 +37,13 @@ impl Partitions {
     /// or reviewed. Blocks.
     pub(crate) fn take_changes(&self) -> bool {
         let mut has_moved = false;
-        for visit in self.all_visits(Chore::Backup) {
-            let Ok(offsets) = visit.hosted.lock_briefly().map(|it| it.offsets()) else { continue };
+        for work_item in self.all_visits(MaintenanceTask::Backup) {
+            let Ok(offsets) = work_item.hosted.lock_briefly().map(|it| it.offsets()) else {
+                continue;
+            };
             let bounds = (offsets.start, offsets.end);
-            has_moved |= std::mem::replace(&mut *visit.hosted.probed.lock(), bounds) != bounds;
-            visit.end(None);
+            has_moved |= std::mem::replace(&mut *work_item.hosted.probed.lock(), bounds) != bounds;
+            work_item.end(None);
         }
         has_moved
     }

@@ -18,7 +18,7 @@ use super::Uploader;
 use super::backoff::Backoff;
 use super::queue::Queue;
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 /// The number of partitions that are listed at once, and the number of seeks beside them.
@@ -67,7 +67,7 @@ async fn list_partitions(uploader: &Uploader) {
             continue;
         }
         drop(claim);
-        hosted.review_for(Chore::Upload);
+        hosted.review_for(MaintenanceTask::Upload);
     }
 }
 

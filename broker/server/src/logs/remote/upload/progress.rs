@@ -33,7 +33,7 @@ pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<Notes>>>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Notes {
-    sighting: Option<Sighting>,
+    first_seen: Option<FirstSeen>,
     /// The first pending offset in a leader epoch, and its position in its segment.
     position: Option<((LeaderEpoch, Offset), u64)>,
     /// The size of the records that the store lacks.
@@ -65,7 +65,7 @@ struct Confirmation {
 
 /// The moment at which the oldest pending record was first seen.
 #[derive(Clone, Copy, Debug)]
-struct Sighting {
+struct FirstSeen {
     epoch: LeaderEpoch,
     /// The end of the records that were pending then.
     up_to: Offset,
@@ -211,7 +211,7 @@ impl Partitions {
             partition.replace_remote_segments();
             hosted.upload.with(|notes| notes.copied_at = Some(Instant::now()));
         }
-        // The agenda adds it to a date.
+        // The dirty set adds it to a date.
         Some(wait.min(PendingRecords::AGE_MAX))
     }
 
@@ -229,11 +229,11 @@ impl Partitions {
         };
         let Upload { epoch, from, up_to, .. } = upload;
         let notes = hosted.upload.with(|notes| *notes);
-        let sighting = notes.sighting.filter(|it| it.epoch == epoch);
+        let first_seen = notes.first_seen.filter(|it| it.epoch == epoch);
         let log = partition.log();
         let (size, first, last) = (log.size_bytes(), log.prefix(from), log.prefix(up_to));
         // Earlier leaders have seen these records too. Their timestamps count only here, because a producer chooses them.
-        let inherited = sighting.is_none().then(|| log.first_unread(from, up_to));
+        let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
         drop(partition);
 
         let position = match notes.position {
@@ -242,17 +242,17 @@ impl Partitions {
             // The read meets the same damage, and reports it.
             _ => first.position().unwrap_or(0),
         };
-        let sighting = sighting.filter(|it| from < it.up_to).unwrap_or_else(|| {
+        let first_seen = first_seen.filter(|it| from < it.up_to).unwrap_or_else(|| {
             let oldest = inherited.and_then(|search| search.run().ok().flatten());
             let dates = self.services.peers.trusted_date().zip(oldest);
             let ms = dates.map_or(0, |(now, it)| now.get().saturating_sub(it.timestamp.get()));
             let age = Duration::from_millis(ms.max(0).unsigned_abs());
-            Sighting { epoch, up_to, at: Instant::now(), age }
+            FirstSeen { epoch, up_to, at: Instant::now(), age }
         });
         let before = first.whole_bytes + position;
         let lag_bytes = size.saturating_sub(before);
         hosted.upload.with(|notes| {
-            notes.sighting = Some(sighting);
+            notes.first_seen = Some(first_seen);
             notes.position = Some(((epoch, from), position));
             notes.lag_bytes = lag_bytes;
         });
@@ -260,7 +260,7 @@ impl Partitions {
         let settings = self.config();
         let awaited_pause = AWAITED_PAUSE.min(settings.log.retention_check_interval);
         let wait_for = |bytes| {
-            let age = sighting.age.saturating_add(sighting.at.elapsed());
+            let age = first_seen.age.saturating_add(first_seen.at.elapsed());
             let awaited_in = upload.is_awaited.then(|| rest_of(awaited_pause, notes.hurried_at));
             let pending = PendingRecords { bytes, age, awaited_in };
             let wait = pending.wait(settings.remote.object_bytes as u64);

@@ -24,7 +24,7 @@ pub(super) use self::follower::FollowerRepair;
 use super::queue::Queue;
 use super::{TICK, Uploader, transfer};
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::damage::{Integrity, ObjectName};
 use crate::logs::remote::proposals::current_epoch;
@@ -104,7 +104,7 @@ fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOff
         // Without the lock, a reader of the old name reports the damage again, and a garbage collection ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
         if partition.note_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
-            hosted.review_for(Chore::Upload);
+            hosted.review_for(MaintenanceTask::Upload);
         }
     }
 }
@@ -150,7 +150,7 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, R
     if log.is_compacted {
         damaged.next()?;
         partition.replace_remote_segments();
-        hosted.review_for(Chore::Upload);
+        hosted.review_for(MaintenanceTask::Upload);
         return None;
     }
     let local_start = partition.offsets().local_start;

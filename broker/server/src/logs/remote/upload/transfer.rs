@@ -18,9 +18,9 @@ use storage::remote::{
 use super::progress::Verdict;
 use super::{TICK, Uploader};
 use crate::logs::Partitions;
-use crate::logs::agenda::Chore;
-use crate::logs::damage::read_checks::Scrutiny;
+use crate::logs::damage::read_checks::ReadVerification;
 use crate::logs::damage::repair::has_source;
+use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::reads::load_cold;
 use crate::scheduling::Tenant;
@@ -73,7 +73,7 @@ async fn work(uploader: &Uploader) {
             claim.requeue();
         } else {
             drop(claim);
-            hosted.review_for(Chore::Upload);
+            hosted.review_for(MaintenanceTask::Upload);
         }
     }
 }
@@ -188,7 +188,7 @@ pub(in crate::logs::remote) fn check_chunk(
     let (_, config) = partitions.hosted_with_config(hosted.key())?;
     // Without compaction, a gap is damage too, unless no other replica has anything better.
     let allows_gaps = config.cleanup_policy.compact
-        || *hosted.scrutiny.lock() == Scrutiny::Off
+        || *hosted.verification.lock() == ReadVerification::Off
         || !has_source(partitions, hosted);
     let batches = verified_batches(chunk.clone()).ok();
     let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));

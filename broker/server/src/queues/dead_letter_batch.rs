@@ -12,51 +12,51 @@ use super::originals::{Content, Missing};
 use super::partition::SharePartition;
 use crate::logs::topic::stored_compression;
 
-/// The size limit of a batch. A single letter may be larger.
+/// The size limit of a batch. A single dead letter may be larger.
 const BYTES_MAX: usize = 1 << 20;
 /// An upper bound on the size of a batch with one record, apart from its key, value and headers.
 const OVERHEAD: usize = 128;
 
 /// A record to write: its offset, the number of its deliveries, and the reason.
-pub(super) type Letter = (i64, i16, Cause);
+pub(super) type DeadLetterRecord = (i64, i16, Cause);
 
-/// The first of some letters, ready to be sent.
+/// The first of some dead letters, ready to be sent.
 #[derive(Debug)]
-pub(super) struct LetterBatch {
+pub(super) struct DeadLetterBatch {
     pub(super) bytes: Bytes,
     pub(super) count: usize,
-    /// The offsets of the letters that should have content, but have none.
+    /// The offsets of the dead letters that should have content, but have none.
     pub(super) missing: Vec<(i64, Missing)>,
 }
 
-/// All the settings that decide whether a letter fits into its topic.
+/// All the settings that decide whether a dead letter fits into its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Terms {
+pub(super) struct SizeLimits {
     batch: Limit,
     decompressed: Limit,
     /// The codec and the level that the topic insists on.
     compression: Option<(Compression, Option<i32>)>,
     pub(super) copies: bool,
-    /// True if a letter that is too large goes without its content.
+    /// True if a dead letter that is too large goes without its content.
     pub(super) drops: bool,
 }
 
 /// A setting of the dead letter topic, and its value in bytes.
 pub(super) type Limit = (&'static str, usize);
 
-/// The size of a letter, and the limit that it exceeds.
+/// The size of a dead letter, and the limit that it exceeds.
 pub(super) type Excess = (usize, Limit);
 
 /// The reason why no batch was built.
 #[derive(Debug)]
-pub(super) enum Unbuilt {
-    /// The first letter does not fit.
+pub(super) enum BuildError {
+    /// The first dead letter does not fit.
     TooLarge(Excess),
-    /// There was no letter, or the codec has failed.
+    /// There was no dead letter, or the codec has failed.
     Failed,
 }
 
-impl Terms {
+impl SizeLimits {
     pub(super) fn new(group: &GroupSettings, topic: &TopicConfig) -> Self {
         Self {
             batch: match topic.max_message_bytes <= topic.segment_bytes {
@@ -70,16 +70,16 @@ impl Terms {
         }
     }
 
-    /// Returns the size up to which letters share a batch. The margin is for a codec that enlarges them.
+    /// Returns the size up to which dead letters share a batch. The margin is for a codec that enlarges them.
     pub(super) fn shared_bytes_max(&self) -> usize {
         self.batch.1.min(self.decompressed.1).min(BYTES_MAX) / 4 * 3
     }
 
     /// Compresses a batch if the topic demands it, or if it does not fit otherwise.
-    fn pack(&self, mut batch: BatchBuilder) -> Result<Bytes, Unbuilt> {
+    fn pack(&self, mut batch: BatchBuilder) -> Result<Bytes, BuildError> {
         let check = |size: usize, limit: Limit| match size <= limit.1 {
             true => Ok(()),
-            false => Err(Unbuilt::TooLarge((size, limit))),
+            false => Err(BuildError::TooLarge((size, limit))),
         };
         let size = batch.size_in_bytes();
         let needed = if size <= self.batch.1 { Compression::None } else { Compression::Zstd };
@@ -88,28 +88,28 @@ impl Terms {
             check(size - HEADER_LEN, self.decompressed)?;
         }
         batch.set_options(BatchOptions { compression, compression_level, ..Default::default() });
-        let bytes = batch.build(Offset::ZERO).map_err(|_| Unbuilt::Failed)?.into_bytes();
+        let bytes = batch.build(Offset::ZERO).map_err(|_| BuildError::Failed)?.into_bytes();
         check(bytes.len(), self.batch)?;
         // A compressed batch would keep the buffer of its uncompressed records alive.
         Ok(if compression == Compression::None { bytes } else { Bytes::copy_from_slice(&bytes) })
     }
 }
 
-impl LetterBatch {
-    /// Builds a batch with as many letters as fit. A letter has no [`Content`] if its group copies none.
+impl DeadLetterBatch {
+    /// Builds a batch with as many dead letters as fit. A dead letter has no [`Content`] if its group copies none.
     pub(super) fn build(
         share: &SharePartition,
-        letters: impl Iterator<Item = (Letter, Option<Content>)>,
-        terms: &Terms,
+        letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
+        size_limits: &SizeLimits,
         now: TimestampMs,
-    ) -> Result<Self, Unbuilt> {
+    ) -> Result<Self, BuildError> {
         let mut letters = letters.peekable();
-        let first = letters.peek().ok_or(Unbuilt::Failed)?;
-        let may_drop = terms.drops && matches!(first.1, Some(Ok(_)));
+        let first = letters.peek().ok_or(BuildError::Failed)?;
+        let may_drop = size_limits.drops && matches!(first.1, Some(Ok(_)));
         let emptied = (first.0, Some(Err(Missing::TooLarge)));
-        match Self::build_whole(share, letters, terms, now) {
-            Err(Unbuilt::TooLarge(_)) if may_drop => {
-                Self::build_whole(share, [emptied].into_iter(), terms, now)
+        match Self::build_whole(share, letters, size_limits, now) {
+            Err(BuildError::TooLarge(_)) if may_drop => {
+                Self::build_whole(share, [emptied].into_iter(), size_limits, now)
             }
             built => built,
         }
@@ -117,30 +117,30 @@ impl LetterBatch {
 
     fn build_whole(
         share: &SharePartition,
-        letters: impl Iterator<Item = (Letter, Option<Content>)>,
-        terms: &Terms,
+        letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
+        size_limits: &SizeLimits,
         now: TimestampMs,
-    ) -> Result<Self, Unbuilt> {
+    ) -> Result<Self, BuildError> {
         let mut batch = BatchBuilder::new(BatchOptions::default());
         let (mut count, mut missing) = (0, Vec::new());
-        for (letter, content) in letters {
+        for (dead_letter, content) in letters {
             let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);
             let (key, value, mut all) = content.and_then(Result::ok).map(parts).unwrap_or_default();
-            all.extend(kafkas_headers(share, letter));
+            all.extend(kafkas_headers(share, dead_letter));
             if key.is_none() && value.is_none() {
                 all.extend(identity(share));
             }
             all.extend(why.map(|why| header("content.missing", why.reason())));
             let size = OVERHEAD + len(&key) + len(&value) + size_of(&all);
-            if count > 0 && batch.size_in_bytes() + size > terms.shared_bytes_max() {
+            if count > 0 && batch.size_in_bytes() + size > size_limits.shared_bytes_max() {
                 break;
             }
             batch.append(now, key.as_deref(), value.as_deref(), &all);
-            missing.extend(why.map(|why| (letter.0, why)));
+            missing.extend(why.map(|why| (dead_letter.0, why)));
             count += 1;
         }
-        Ok(Self { bytes: terms.pack(batch)?, count, missing })
+        Ok(Self { bytes: size_limits.pack(batch)?, count, missing })
     }
 }
 
@@ -153,7 +153,7 @@ fn size_of(headers: &[Header]) -> usize {
 }
 
 /// Returns the headers of KIP-1191.
-fn kafkas_headers(share: &SharePartition, (offset, count, cause): Letter) -> [Header; 6] {
+fn kafkas_headers(share: &SharePartition, (offset, count, cause): DeadLetterRecord) -> [Header; 6] {
     let message = match cause {
         Cause::Rejected => "Offset rejected by client.",
         Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",

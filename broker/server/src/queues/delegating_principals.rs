@@ -10,23 +10,23 @@ use crate::access::permissions::Permissions;
 
 /// The users that have set a group's keys, with their current permissions.
 #[derive(Debug)]
-pub(super) struct Grantors {
-    topic: Grantor,
-    copy: Grantor,
+pub(super) struct DelegatingPrincipals {
+    topic: DelegatingPrincipal,
+    copy: DelegatingPrincipal,
 }
 
 #[derive(Debug)]
-struct Grantor {
+struct DelegatingPrincipal {
     key: DelegatingKey,
     /// `None` if the key was set without an authorizer, or in Kafka. The broker's own permissions then apply, as they do in Kafka.
     permissions: Option<Permissions>,
 }
 
-impl Grantors {
+impl DelegatingPrincipals {
     /// Reads the grants of a group. Its settings must come from the same image.
     pub(super) fn of(broker: &Broker, image: &Image, group: &str) -> Result<Self, String> {
         let group = ConfigResource::group(group);
-        let grantor = |key: DelegatingKey| -> Result<Grantor, String> {
+        let delegating_principal = |key: DelegatingKey| -> Result<DelegatingPrincipal, String> {
             let damaged =
                 || format!("the user that has set {} is unknown; set {}=self", key.name, key.grant);
             let stored = image.configs().value(&group, key.grant);
@@ -36,9 +36,12 @@ impl Grantors {
                     Client::new(principal, address, "", Interface::DeadLetters)
                 })
             });
-            Ok(Grantor { key, permissions })
+            Ok(DelegatingPrincipal { key, permissions })
         };
-        Ok(Self { topic: grantor(DelegatingKey::TOPIC)?, copy: grantor(DelegatingKey::COPY)? })
+        Ok(Self {
+            topic: delegating_principal(DelegatingKey::TOPIC)?,
+            copy: delegating_principal(DelegatingKey::COPY)?,
+        })
     }
 
     /// Checks that the dead letter topic may be written.
@@ -61,7 +64,7 @@ impl Grantors {
     }
 }
 
-impl Grantor {
+impl DelegatingPrincipal {
     fn require(&self, operation: Operation, topic: &str) -> Result<(), String> {
         let Some(permissions) = &self.permissions else { return Ok(()) };
         let allowed = permissions.require(operation, ResourceType::Topic, topic);

@@ -1,4 +1,4 @@
-//! Counts the visits that the agenda asks for.
+//! Counts the visits that the dirty set asks for.
 
 use protocol::ids::Offset;
 use tempfile::TempDir;
@@ -6,30 +6,30 @@ use tempfile::TempDir;
 use super::*;
 use crate::logs::hosted::tests::hosted;
 
-/// A partition that a chore has just visited.
+/// A partition that a maintenance task has just visited.
 struct Fixture {
-    chore: Chore,
+    task: MaintenanceTask,
     hosted: Arc<HostedPartition>,
     _dir: TempDir,
 }
 
 impl Fixture {
-    fn new(chore: Chore) -> Self {
+    fn new(task: MaintenanceTask) -> Self {
         let dir = TempDir::new().expect("a directory");
-        let fixture = Self { chore, hosted: hosted(&dir), _dir: dir };
-        assert!(fixture.visit(0, |visit| visit.end(None)), "a new partition is due");
+        let fixture = Self { task, hosted: hosted(&dir), _dir: dir };
+        assert!(fixture.visit(0, |work_item| work_item.end(None)), "a new partition is due");
         fixture
     }
 
     /// Visits the partition if it is due at this time, and returns whether it was.
-    fn visit(&self, now: i64, work: impl FnOnce(&Visit)) -> bool {
-        let agendas = &self.hosted.enrolment.agendas;
-        let due = agendas.take(self.chore, LogDirId(0), TimestampMs(now)).pop();
-        due.map(|hosted| work(&Visit::new(self.chore, hosted, Arc::default()))).is_some()
+    fn visit(&self, now: i64, work: impl FnOnce(&WorkItem)) -> bool {
+        let dirty_sets = &self.hosted.membership.dirty_sets;
+        let due = dirty_sets.take(self.task, LogDirId(0), TimestampMs(now)).pop();
+        due.map(|hosted| work(&WorkItem::new(self.task, hosted, Arc::default()))).is_some()
     }
 
     fn is_due(&self, now: i64) -> bool {
-        self.visit(now, |visit| visit.end(None))
+        self.visit(now, |work_item| work_item.end(None))
     }
 
     fn change(&self) {
@@ -39,7 +39,7 @@ impl Fixture {
 
 #[test]
 fn many_changes_cause_one_visit_and_a_look_causes_none() {
-    let fixture = Fixture::new(Chore::Retention);
+    let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.hosted.lock().expect("the lock").offsets();
     fixture.hosted.lock().expect("the lock").unnoticed().settle();
     assert!(!fixture.is_due(i64::MAX));
@@ -49,31 +49,31 @@ fn many_changes_cause_one_visit_and_a_look_causes_none() {
 
 #[test]
 fn a_change_during_a_visit_and_an_unfinished_visit_keep_the_partition_due() {
-    let fixture = Fixture::new(Chore::Sync);
+    let fixture = Fixture::new(MaintenanceTask::Sync);
     fixture.change();
     assert!(fixture.visit(0, |_| ()));
-    assert!(fixture.visit(0, |visit| {
+    assert!(fixture.visit(0, |work_item| {
         fixture.change();
-        visit.end(None);
+        work_item.end(None);
     }));
     assert_eq!([fixture.is_due(0), fixture.is_due(0)], [true, false]);
 }
 
 #[test]
 fn the_earliest_deadline_causes_one_visit() {
-    let fixture = Fixture::new(Chore::Retention);
+    let fixture = Fixture::new(MaintenanceTask::Retention);
     for deadline in [300, 100, 200] {
         fixture.change();
-        assert!(fixture.visit(0, |visit| visit.end(Some(TimestampMs(deadline)))));
+        assert!(fixture.visit(0, |work_item| work_item.end(Some(TimestampMs(deadline)))));
     }
     assert_eq!([99, 100, 300].map(|now| fixture.is_due(now)), [false, true, false]);
 }
 
 #[test]
 fn only_a_review_brings_back_a_dismissed_partition() {
-    let fixture = Fixture::new(Chore::Compaction);
+    let fixture = Fixture::new(MaintenanceTask::Compaction);
     fixture.change();
-    assert!(fixture.visit(0, Visit::dismiss));
+    assert!(fixture.visit(0, WorkItem::dismiss));
     fixture.change();
     assert!(!fixture.is_due(0));
     fixture.hosted.review();
@@ -82,22 +82,22 @@ fn only_a_review_brings_back_a_dismissed_partition() {
 
 #[test]
 fn a_broker_without_a_store_lists_nothing_for_uploads_or_backups() {
-    let fixture = Fixture::new(Chore::Retention);
+    let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.change();
     fixture.hosted.review();
-    for chore in [Chore::Upload, Chore::Backup] {
-        assert!(!fixture.hosted.enrolment.agendas.has_listed(chore, LogDirId(0)));
+    for task in [MaintenanceTask::Upload, MaintenanceTask::Backup] {
+        assert!(!fixture.hosted.membership.dirty_sets.has_listed(task, LogDirId(0)));
     }
 }
 
 #[test]
 fn a_log_that_was_read_is_cooled_twice() {
-    let fixture = Fixture::new(Chore::Cooling);
-    let cool = |visit: &Visit| {
-        visit.hosted.lock().expect("the lock").unnoticed().log_mut().cool();
-        visit.end(None);
+    let fixture = Fixture::new(MaintenanceTask::IdleEviction);
+    let evict_idle = |work_item: &WorkItem| {
+        work_item.hosted.lock().expect("the lock").unnoticed().log_mut().evict_idle();
+        work_item.end(None);
     };
-    let coolings = || (0..10).filter(|_| fixture.visit(0, cool)).count();
+    let coolings = || (0..10).filter(|_| fixture.visit(0, evict_idle)).count();
     fixture.change();
     assert!(coolings() <= 2);
     drop(fixture.hosted.lock().expect("the lock").log().first_unread(Offset::ZERO, Offset::ZERO));
@@ -106,13 +106,13 @@ fn a_log_that_was_read_is_cooled_twice() {
 
 #[test]
 fn a_partition_that_is_gone_leaves_no_entry() {
-    let fixture = Fixture::new(Chore::Retention);
+    let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.change();
-    assert!(fixture.visit(0, |visit| visit.end(Some(TimestampMs(i64::MAX)))));
-    let agendas = Arc::clone(&fixture.hosted.enrolment.agendas);
+    assert!(fixture.visit(0, |work_item| work_item.end(Some(TimestampMs(i64::MAX)))));
+    let dirty_sets = Arc::clone(&fixture.hosted.membership.dirty_sets);
     drop(fixture);
-    let agenda = &agendas.by_dir[0];
-    assert!(agenda.listed.lock().iter().all(BTreeMap::is_empty));
+    let dirty_set = &dirty_sets.by_dir[0];
+    assert!(dirty_set.listed.lock().iter().all(BTreeMap::is_empty));
     let is_empty = |it: &Deadlines| it.by_time.is_empty() && it.by_number.is_empty();
-    assert!(agenda.deadlines.lock().iter().all(is_empty));
+    assert!(dirty_set.deadlines.lock().iter().all(is_empty));
 }

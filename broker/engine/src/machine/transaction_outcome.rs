@@ -1,11 +1,11 @@
-//! The fate of an old transaction, which the metadata knows and an undeleted partition carries out.
+//! The outcome of an old transaction, which the metadata knows and an undeleted partition carries out.
 
 use protocol::control::Outcome;
 use protocol::ids::ProducerEpoch;
 
-/// The fate of a transaction that was open when its topic was deleted.
+/// The outcome of a transaction that was open when its topic was deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum TransactionOutcome {
     /// It needs a marker with this outcome and this producer epoch.
     Ended(Outcome, ProducerEpoch),
     /// It is still open, and its coordinator will send the marker as usual.

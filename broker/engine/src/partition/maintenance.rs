@@ -1,4 +1,4 @@
-//! Upkeep: the changes that housekeeping may make to a partition's log.
+//! Maintenance: the changes that housekeeping may make to a partition's log.
 //!
 //! The log's methods that delete records are missing here on purpose: [`Partition::delete`](super::Partition::delete) is the only way.
 
@@ -16,7 +16,7 @@ use storage::producer::Producers;
 
 /// A log that can be read and maintained, but not shortened.
 #[derive(Debug)]
-pub struct Upkeep<'a>(pub(super) &'a mut Log);
+pub struct LogMaintenance<'a>(pub(super) &'a mut Log);
 
 macro_rules! forward {
     ($($name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)+) => {$(
@@ -27,10 +27,10 @@ macro_rules! forward {
     )+};
 }
 
-impl Upkeep<'_> {
+impl LogMaintenance<'_> {
     forward! {
         set_config(config: LogConfig);
-        cool();
+        evict_idle();
         producers_mut() -> &mut Producers;
         record_forgotten_producers(count: usize) -> io::Result<()>;
         release_preallocated() -> io::Result<()>;
@@ -47,7 +47,7 @@ impl Upkeep<'_> {
     }
 }
 
-impl Deref for Upkeep<'_> {
+impl Deref for LogMaintenance<'_> {
     type Target = Log;
 
     fn deref(&self) -> &Log {

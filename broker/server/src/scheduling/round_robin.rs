@@ -6,7 +6,7 @@ use engine::metadata::QuotaEntity;
 
 /// The place of an item in the queue.
 #[derive(Debug)]
-pub(crate) enum Turn {
+pub(crate) enum QueuePosition {
     /// Before all tenants.
     First,
     /// Behind the other items of this tenant.
@@ -14,22 +14,22 @@ pub(crate) enum Turn {
 }
 
 #[derive(Debug)]
-pub(crate) struct Turns<T> {
+pub(crate) struct RoundRobinQueue<T> {
     first: VecDeque<T>,
     /// The tenants that have items, in the order of their next turns.
     order: VecDeque<QuotaEntity>,
     items: BTreeMap<QuotaEntity, VecDeque<T>>,
 }
 
-impl<T> Default for Turns<T> {
+impl<T> Default for RoundRobinQueue<T> {
     fn default() -> Self {
         Self { first: VecDeque::new(), order: VecDeque::new(), items: BTreeMap::new() }
     }
 }
 
-impl<T> Turns<T> {
-    pub(crate) fn push(&mut self, turn: Turn, item: T) {
-        let Turn::Of(tenant) = turn else { return self.first.push_back(item) };
+impl<T> RoundRobinQueue<T> {
+    pub(crate) fn push(&mut self, turn: QueuePosition, item: T) {
+        let QueuePosition::Of(tenant) = turn else { return self.first.push_back(item) };
         let items = self.items.entry(tenant).or_insert_with_key(|tenant| {
             self.order.push_back(tenant.clone());
             VecDeque::new()
@@ -60,11 +60,11 @@ mod tests {
 
     #[test]
     fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
-        let mut turns = Turns::default();
-        let of = |name: &str| Turn::Of(QuotaEntity::Topic(EntityName::Name(name.into())));
+        let mut turns = RoundRobinQueue::default();
+        let of = |name: &str| QueuePosition::Of(QuotaEntity::Topic(EntityName::Name(name.into())));
         (1..=3).for_each(|item| turns.push(of("busy"), item));
         turns.push(of("quiet"), 10);
-        turns.push(Turn::First, 0);
+        turns.push(QueuePosition::First, 0);
         assert_eq!(Vec::from_iter(std::iter::from_fn(|| turns.pop())), [0, 1, 10, 2, 3]);
     }
 }

@@ -1,9 +1,9 @@
-//! The upkeep of a log dir: its periodic work, each kind at its own interval.
+//! The maintenance of a log dir: its periodic work, each kind at its own interval.
 //!
 //! It deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
 //! producer waits for, so that a power failure loses at most a minute of them with `write.caching`.
 //!
-//! Each log dir has its own loop, so that a hung disk does not delay the others. The [agenda](super::agenda) chooses the logs.
+//! Each log dir has its own loop, so that a hung disk does not delay the others. The [dirty set](super::dirty_set) chooses the logs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,13 +12,13 @@ use protocol::ids::TimestampMs;
 use storage::producer::Limits as ProducerLimits;
 
 use super::Partitions;
-use super::agenda::Chore;
 use super::dirs::LogDirId;
+use super::dirty_set::MaintenanceTask;
 use super::space::SPACE_CHECK;
 use super::space::retention::manage_space;
 
 /// The interval at which idle logs release the memory and files that they do not need.
-const COOLING: Duration = Duration::from_secs(30);
+const IDLE_EVICTION: Duration = Duration::from_secs(30);
 
 /// The maximum number of producers that one partition tracks. It bounds the work under its lock; memory pools bound the memory.
 const PRODUCERS_MAX: usize = 100_000;
@@ -46,7 +46,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
     let renewal = checkpoint.period() * RENEWAL;
     let mut renewal = tokio::time::interval_at(tokio::time::Instant::now() + renewal, renewal);
-    let mut cooling = tokio::time::interval(COOLING);
+    let mut idle_eviction = tokio::time::interval(IDLE_EVICTION);
     let mut generation = tokio::time::interval(GENERATION);
     generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -68,7 +68,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
                     partitions.measure_logs(log_dir);
                 }).await;
             }
-            _ = cooling.tick() => partitions.round(move |partitions| partitions.cool_logs(log_dir)).await,
+            _ = idle_eviction.tick() => partitions.round(move |partitions| partitions.evict_idle_logs(log_dir)).await,
             () = dir.checkpoints_wanted() => partitions.round(move |partitions| {
                 partitions.write_checkpoints_in(log_dir);
             }).await,
@@ -92,7 +92,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 
 impl Partitions {
     /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
-    fn cool_logs(&self, log_dir: LogDirId) {
+    fn evict_idle_logs(&self, log_dir: LogDirId) {
         let now = self.services.platform.clock.now();
         let expiration_ms = i64::from(self.config().log.producer_id_expiration_ms);
         let is_trusted = self.services.peers.clock_check.is_trusted(now);
@@ -101,22 +101,22 @@ impl Partitions {
             producers_max: PRODUCERS_MAX,
         };
         let after = |wait: Duration| TimestampMs(now.wall.get() + wait.as_millis() as i64);
-        for visit in self.visits(Chore::Cooling, log_dir) {
-            let hosted = &visit.hosted;
+        for work_item in self.visits(MaintenanceTask::IdleEviction, log_dir) {
+            let hosted = &work_item.hosted;
             let traffic_expiry = hosted.traffic.expire(now.instant).map(after);
             let Ok(mut partition) = hosted.lock() else { continue };
             let mut log = partition.unnoticed().log_mut();
             let forgotten = log.producers_mut().forget(now.wall, &limits);
-            // A log that is still warm returns to the agenda when it is unlocked.
-            log.cool();
-            // Cooling may have found indexes to save.
+            // A log that is still warm returns to the dirty set when it is unlocked.
+            log.evict_idle();
+            // Idle eviction may have found indexes to save.
             if !log.is_flushed() {
                 hosted.note_change();
             }
             self.settle_producers(hosted, partition.unnoticed(), forgotten);
             if !hosted.producer_reservations.lock().has_refusal() {
                 let expiry = partition.log().producers().next_expiry(expiration_ms);
-                visit.end(expiry.into_iter().chain(traffic_expiry).min());
+                work_item.end(expiry.into_iter().chain(traffic_expiry).min());
             }
         }
     }
@@ -124,8 +124,8 @@ impl Partitions {
     /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
     /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
     fn sync_remaining(&self, log_dir: LogDirId) {
-        for visit in self.visits(Chore::Sync, log_dir) {
-            let hosted = &visit.hosted;
+        for work_item in self.visits(MaintenanceTask::Sync, log_dir) {
+            let hosted = &work_item.hosted;
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log rejects appends like a failed log, but that is not a failure.
             let has_failed = partition.is_in_service() && partition.log().is_failed();
@@ -138,7 +138,7 @@ impl Partitions {
             } else if is_left {
                 self.flush_queue.enqueue(hosted);
             } else {
-                visit.end(None);
+                work_item.end(None);
             }
         }
     }

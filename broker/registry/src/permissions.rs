@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use server::access::permissions::Permissions;
 
-use crate::api::Rights;
+use crate::api::CallerPermissions;
 
 /// A decision for the audit log.
 #[derive(Debug, PartialEq, Eq)]
@@ -17,7 +17,7 @@ enum Need {
 
 /// The permissions that one request uses.
 #[derive(Debug)]
-pub(crate) struct AuditedRights {
+pub(crate) struct AuditedPermissions {
     permissions: Permissions,
     needs: Mutex<Needs>,
 }
@@ -29,7 +29,7 @@ struct Needs {
     audited: usize,
 }
 
-impl AuditedRights {
+impl AuditedPermissions {
     pub(crate) fn new(permissions: Permissions) -> Self {
         Self { permissions, needs: Mutex::default() }
     }
@@ -58,7 +58,7 @@ impl AuditedRights {
     }
 }
 
-impl Rights for AuditedRights {
+impl CallerPermissions for AuditedPermissions {
     fn require(&self, operation: Operation, topic: Option<&str>) -> bool {
         if !self.permissions.are_unchecked() {
             let need = Need::Operation(operation, topic.map(str::to_owned));

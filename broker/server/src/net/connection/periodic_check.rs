@@ -1,21 +1,21 @@
-//! The review of a connection that holds memory: once a second, it must show that it keeps none from others without need.
+//! The periodic check of a connection that holds memory: once a second, it must show that it keeps none from others without need.
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
-use super::{Closed, Connection, REVIEW_INTERVAL, SMALL_BUFFER};
+use super::{CHECK_INTERVAL, Closed, Connection, SMALL_BUFFER};
 use crate::scheduling::OversizePermit;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// Gives up what the connection need not hold, and plans the next review. Returns an error if the connection must end.
-    pub(super) fn review(&mut self, now: Instant) -> Result<(), Closed> {
+    /// Gives up what the connection need not hold, and plans the next periodic check. Returns an error if the connection must end.
+    pub(super) fn periodic_check(&mut self, now: Instant) -> Result<(), Closed> {
         let is_held_up = !self.may_read() && self.is_waiting();
         if is_held_up && let Some(arrival) = &mut self.arrival {
             arrival.excuse(now);
         }
         let has_permit = self.outbox.permits().next().is_some();
         let surplus_since = self.memory.surplus_response_since().filter(|_| !has_permit);
-        let surplus_due = surplus_since.map(|since| since + REVIEW_INTERVAL);
+        let surplus_due = surplus_since.map(|since| since + CHECK_INTERVAL);
         if self.is_stalled(now) || surplus_due.is_some_and(|due| due <= now) {
             self.memory.memory_pool(&*self.requests).report_closing(now);
             return Err(Closed::Stalled);
@@ -32,14 +32,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
         if surplus_due.is_some() {
             // The response gets its whole second, but the tenant has no headroom for a copy.
-            self.review_at = surplus_due;
+            self.check_at = surplus_due;
             return Ok(());
         }
         self.in_flight.detach();
         self.outbox.detach();
         self.memory.end_response_allowance();
         self.settle();
-        self.plan_review();
+        self.plan_check();
         Ok(())
     }
 
@@ -84,13 +84,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Schedules a review if the connection holds something, and cancels it otherwise.
-    pub(super) fn plan_review(&mut self) {
+    /// Schedules a periodic check if the connection holds something, and cancels it otherwise.
+    pub(super) fn plan_check(&mut self) {
         if !self.memory.is_held() && self.response_bytes() == 0 && !self.query.is_running() {
-            self.review_at = None;
-        } else if self.review_at.is_none() {
-            let at = Instant::now() + REVIEW_INTERVAL;
-            self.review_at = Some(at);
+            self.check_at = None;
+        } else if self.check_at.is_none() {
+            let at = Instant::now() + CHECK_INTERVAL;
+            self.check_at = Some(at);
             if self.timer.deadline() > at {
                 self.timer.as_mut().reset(at);
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use engine::share::Acquired;
 
-use crate::queues::bell::{Bell, LogWatch};
+use crate::queues::notifier::{LogWatch, Notifier};
 use crate::queues::partition::Attachment;
 
 /// Records of one partition that a member has acquired.
@@ -33,7 +33,7 @@ impl Delivery {
 }
 
 /// A fetch's place in the queue of a share-partition. Dropping it passes the turn on.
-pub(super) struct Seat {
+pub(super) struct QueueSlot {
     pub(super) attachment: Arc<Attachment>,
     /// The first round after the request arrived.
     pub(super) round: u64,
@@ -42,23 +42,23 @@ pub(super) struct Seat {
     pub(super) watch: LogWatch,
 }
 
-impl Seat {
-    pub(super) fn new(attachment: Arc<Attachment>, bell: Arc<Bell>) -> Self {
+impl QueueSlot {
+    pub(super) fn new(attachment: Arc<Attachment>, notifier: Arc<Notifier>) -> Self {
         let round = attachment.share.with(|state| {
-            state.seats += 1;
+            state.queue_slots += 1;
             state.next_round()
         });
-        let watch = LogWatch::new(&attachment.share.hosted, bell);
+        let watch = LogWatch::new(&attachment.share.hosted, notifier);
         Self { attachment, round, is_queued: false, watch }
     }
 }
 
-impl Drop for Seat {
+impl Drop for QueueSlot {
     fn drop(&mut self) {
         self.attachment.share.with(|state| {
-            state.seats -= 1;
+            state.queue_slots -= 1;
             if self.is_queued {
-                state.leave(&self.watch.bell);
+                state.leave(&self.watch.notifier);
             }
         });
     }

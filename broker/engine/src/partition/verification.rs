@@ -16,7 +16,7 @@ use super::{Partition, TruncationError, Waiter};
 
 /// The reason why a replica may lack acknowledged records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Doubt {
+pub enum UnverifiedReason {
     /// The broker has crashed, but nothing indicates a loss. The replica waits for one peer, and only for a while.
     Crash,
     /// The log was damaged. The replica waits for one peer.
@@ -26,11 +26,11 @@ pub enum Doubt {
     Unsynced,
 }
 
-/// The knowledge of a replica in doubt.
+/// The knowledge of an unverified replica.
 #[derive(Clone, Copy, Debug)]
 pub struct Comparison<'a> {
     /// The reason for the comparison.
-    pub doubt: Doubt,
+    pub unverified_reason: UnverifiedReason,
     /// The replica's own range.
     pub own: IntactRange,
     /// True if its log still has the evidence of damage.
@@ -45,7 +45,7 @@ pub struct Comparison<'a> {
     pub has_waited: bool,
 }
 
-/// The next step of a replica in doubt.
+/// The next step of an unverified replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Compare again later.
@@ -61,7 +61,8 @@ pub enum Verdict {
 impl Comparison<'_> {
     /// Decides on the next step.
     pub fn verdict(&self) -> Verdict {
-        let Self { doubt, own, is_suspect, is_complete, peers, target, has_waited } = *self;
+        let Self { unverified_reason, own, is_suspect, is_complete, peers, target, has_waited } =
+            *self;
         let answers = || peers.iter().flatten();
         let is_start_suspect = own.end < own.start;
         if is_start_suspect && answers().map(|peer| peer.start).min() >= Some(own.start) {
@@ -72,16 +73,16 @@ impl Comparison<'_> {
         }
         let has_caught_up = !is_suspect && target.is_some_and(|target| own.end >= target);
         let is_longest = answers().all(|peer| own.end >= peer.end && !is_start_suspect);
-        let are_enough = match (doubt, answers().count()) {
+        let are_enough = match (unverified_reason, answers().count()) {
             (_, count) if count == peers.len() => true,
-            (Doubt::Crash, 0) => has_waited,
-            (Doubt::Damage, 0) | (Doubt::Unsynced, _) => false,
+            (UnverifiedReason::Crash, 0) => has_waited,
+            (UnverifiedReason::Damage, 0) | (UnverifiedReason::Unsynced, _) => false,
             _ => true,
         };
         let is_trusted = match is_complete {
             true => has_caught_up || (is_longest && are_enough),
             // It must prove its progress to the leader anyway (KIP-903), unless that progress predates the damage.
-            false => has_caught_up || doubt != Doubt::Damage,
+            false => has_caught_up || unverified_reason != UnverifiedReason::Damage,
         };
         if is_trusted { Verdict::Trust } else { Verdict::Wait }
     }
@@ -119,7 +120,7 @@ impl<W: Waiter> Partition<W> {
 
 #[cfg(test)]
 mod tests {
-    use super::Doubt::{Crash, Damage, Unsynced};
+    use super::UnverifiedReason::{Crash, Damage, Unsynced};
     use super::Verdict::{Dismiss, Recopy, Trust, Wait};
     use super::*;
 
@@ -132,7 +133,7 @@ mod tests {
         let (own, without_head) = (range(0, 10, false), range(5, 0, false));
         let [same, longer, trusted, trimmed] =
             [own, range(0, 20, false), range(0, 20, true), range(5, 20, true)].map(Some);
-        for (doubt, own, peers, has_waited, verdict) in [
+        for (unverified_reason, own, peers, has_waited, verdict) in [
             (Crash, own, [None, None], false, Wait),
             (Crash, own, [None, None], true, Trust),
             (Crash, own, [same, None], false, Trust),
@@ -146,9 +147,17 @@ mod tests {
             (Damage, without_head, [trusted, trimmed], false, Recopy),
             (Damage, without_head, [trimmed, None], false, Dismiss),
         ] {
-            let (is_suspect, is_complete, peers, target) = (doubt == Damage, true, &peers, None);
-            let known =
-                Comparison { doubt, own, is_suspect, is_complete, peers, target, has_waited };
+            let (is_suspect, is_complete, peers, target) =
+                (unverified_reason == Damage, true, &peers, None);
+            let known = Comparison {
+                unverified_reason,
+                own,
+                is_suspect,
+                is_complete,
+                peers,
+                target,
+                has_waited,
+            };
             assert_eq!(known.verdict(), verdict, "{known:?}");
         }
     }
