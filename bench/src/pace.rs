@@ -17,7 +17,7 @@ pub use schedule::{Schedule, Stretch};
 
 /// The times when the records of a run are due, counted from its start.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Pace {
+pub enum SendSchedule {
     /// The n-th record is due at `n / rate`.
     Open {
         /// The number of records per second.
@@ -29,7 +29,7 @@ pub enum Pace {
     Closed,
 }
 
-impl Pace {
+impl SendSchedule {
     /// Returns the pace of a run with this rate.
     pub fn of(rate: Rate) -> Self {
         match rate {
@@ -68,7 +68,7 @@ mod tests {
     proptest! {
         #[test]
         fn the_count_of_due_records_matches_their_due_times(rate in 0.1f64..1e6, ms in 0u64..100_000) {
-            let (pace, end) = (Pace::of(Rate::PerSecond(rate)), Duration::from_millis(ms));
+            let (pace, end) = (SendSchedule::of(Rate::PerSecond(rate)), Duration::from_millis(ms));
             let count = pace.due_before(end);
             prop_assert!(pace.due(count) >= Some(end));
             prop_assert!(count == 0 || pace.due(count - 1) < Some(end));
@@ -77,9 +77,9 @@ mod tests {
 
     #[test]
     fn due_times_do_not_drift_over_a_day() {
-        let pace = Pace::of(Rate::PerSecond(3.0));
+        let pace = SendSchedule::of(Rate::PerSecond(3.0));
         let day = pace.due(3 * 86_400).expect("an open loop");
         assert!(day.abs_diff(Duration::from_secs(86_400)) < Duration::from_micros(1));
-        assert_eq!(Pace::of(Rate::Max).due(5), None);
+        assert_eq!(SendSchedule::of(Rate::Max).due(5), None);
     }
 }

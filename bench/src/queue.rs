@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use client::{Cluster, Error};
 use parking_lot::Mutex;
 use protocol::ids::TopicName;
@@ -111,7 +111,7 @@ async fn work(
 ) -> Result<(), Error> {
     let failures = Arc::clone(&progress);
     consumer.listen(move |outcome| {
-        let failed = outcome.verdicts.iter().filter(|_| outcome.result.is_err());
+        let failed = outcome.acknowledge_types.iter().filter(|_| outcome.result.is_err());
         failures.lock().total.unconfirmed +=
             failed.map(|(offsets, _)| offsets.end.abs_diff(offsets.start)).sum::<u64>();
     });
@@ -135,7 +135,7 @@ async fn work(
                 .map(|it| it.len() as u64)
                 .sum::<u64>();
             new.repeated += u64::from(delivery.count > 1);
-            consumer.acknowledge(delivery, Verdict::Accept);
+            consumer.acknowledge(delivery, AcknowledgeType::Accept);
         }
         let Progress { total, by_member, span, .. } = &mut *progress.lock();
         *span = Some((span.map_or(arrived, |(first, _)| first), clock::now()));

@@ -286,7 +286,7 @@ groups:
           description: sapwood_response_errors_total shows the errors.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceerrors{{ end }}'
 
-      # The next three alerts are findings of the verdict, which `sapwood doctor` explains.
+      # The next three alerts are findings of the health report, which `sapwood doctor` explains.
       - alert: SapwoodClientRefused
         expr: |
           max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"refused_.*"}) > 0

@@ -13,7 +13,7 @@ use super::control::{Recorder, RunControl, Start};
 use super::share::ProducerShare;
 use super::tracker::{RecordContext, name};
 use super::transactions::Transactions;
-use crate::pace::Pace;
+use crate::pace::SendSchedule;
 use crate::verify::Seal;
 use crate::workload::Source;
 
@@ -57,7 +57,7 @@ pub(super) struct Driver {
     pub(super) control: Arc<RunControl>,
     pub(super) recorder: Arc<Recorder>,
     pub(super) slots: Vec<ProducerSlot>,
-    pub(super) pace: Pace,
+    pub(super) pace: SendSchedule,
     /// The maximum number of records across all drivers.
     pub(super) count: u64,
     pub(super) end: Option<Duration>,
@@ -275,7 +275,7 @@ mod tests {
             control,
             recorder: Arc::clone(&recorder),
             slots: ProducerShare::of_all(3).step_by(2).map(slot).collect(),
-            pace: Pace::of(Rate::PerSecond(1e6)),
+            pace: SendSchedule::of(Rate::PerSecond(1e6)),
             count: u64::MAX,
             end,
             runtime: Handle::current(),

@@ -39,7 +39,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::machine::LocalBrokers;
 use crate::measure::{Interval, Total};
 use crate::result::Row;
-use crate::verify::Verdict;
+use crate::verify::IntegrityReport;
 use control::{Halt, RunControl};
 use monitor::RunMonitor;
 use reader_pool::ReaderPool;
@@ -88,7 +88,7 @@ pub struct Outcome {
     /// The total of each phase, if there are any.
     pub phases: Vec<(String, Total)>,
     /// The result of the verification, if there was one.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<IntegrityReport>,
     /// The first missing record numbers.
     pub gaps: Vec<String>,
 }

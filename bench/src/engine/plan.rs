@@ -9,7 +9,7 @@ use client::producer::{Acks, ProducerOptions};
 use protocol::ids::TopicName;
 
 use super::phase::Phase;
-use crate::pace::{Pace, Schedule, Stretch};
+use crate::pace::{Schedule, SendSchedule, Stretch};
 use crate::quantity::Rate;
 use crate::workload::Workload;
 
@@ -109,13 +109,13 @@ impl Plan {
     }
 
     /// Returns the due times of this plan's records.
-    pub(super) fn pace(&self, writing: &Writing) -> Pace {
-        let Some(first) = self.phases.first() else { return Pace::of(writing.rate) };
+    pub(super) fn pace(&self, writing: &Writing) -> SendSchedule {
+        let Some(first) = self.phases.first() else { return SendSchedule::of(writing.rate) };
         let rate = first.stretch.from;
         let warmup = Stretch { lasts: self.warmup, from: rate, to: rate };
         let stretches = self.phases.iter().map(|phase| phase.stretch);
         let all: Vec<Stretch> = std::iter::once(warmup).chain(stretches).collect();
-        Pace::Scheduled(Schedule::new(&all))
+        SendSchedule::Scheduled(Schedule::new(&all))
     }
 
     /// Returns the index of the phase that is active at `time`, measured from the start of the run.

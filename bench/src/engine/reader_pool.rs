@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::plan::Plan;
 use super::reader::{Running, Verifiers};
-use crate::verify::{NumberSet, ProducerKey, Verdict};
+use crate::verify::{IntegrityReport, NumberSet, ProducerKey};
 
 /// The maximum number of gaps to report.
 const REPORTED_GAPS_MAX: usize = 10;
@@ -35,7 +35,7 @@ impl ReaderPool {
         self,
         plan: &Plan,
         written: &[(ProducerKey, NumberSet)],
-    ) -> (Option<Verdict>, Vec<String>) {
+    ) -> (Option<IntegrityReport>, Vec<String>) {
         let is_whole = self.has_read_everything(plan);
         self.lanes.into_iter().for_each(Running::join);
         let (mut verdict, mut gaps) = (None, Vec::new());
@@ -50,7 +50,7 @@ impl ReaderPool {
                 // The missing records may be in the part that was not read.
                 false => seen.lost = None,
             }
-            verdict = Some(verdict.map_or(seen, |others: Verdict| others.and(seen)));
+            verdict = Some(verdict.map_or(seen, |others: IntegrityReport| others.and(seen)));
         }
         (verdict, gaps)
     }

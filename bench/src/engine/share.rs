@@ -36,7 +36,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::pace::Pace;
+    use crate::pace::SendSchedule;
     use crate::quantity::Rate;
 
     proptest! {
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn producers_share_the_rate_and_take_turns() {
-        let pace = &Pace::of(Rate::PerSecond(1000.0));
+        let pace = &SendSchedule::of(Rate::PerSecond(1000.0));
         let mut due: Vec<Duration> = ProducerShare::of_all(4)
             .flat_map(|share| (0..25).filter_map(move |own| pace.due(share.number(own))))
             .collect();

@@ -28,7 +28,7 @@ use super::plan::{Plan, Writing};
 use super::share::ProducerShare;
 use super::tracker::DeliveryTracker;
 use super::transactions::Transactions;
-use crate::pace::Pace;
+use crate::pace::SendSchedule;
 use crate::verify::{NumberSet, ProducerKey};
 use crate::workload::Pool;
 
@@ -44,7 +44,7 @@ pub(super) struct WritingLane {
     pool: Pool,
     /// Its producers, each with the topic to which it writes.
     producers: Vec<(ProducerShare, TopicName)>,
-    pace: Pace,
+    pace: SendSchedule,
     /// The maximum number of records across all lanes.
     count: u64,
     end: Option<Duration>,
@@ -180,7 +180,7 @@ impl WritingLane {
             let tracker = Arc::new(DeliveryTracker {
                 control: Arc::clone(&self.control),
                 recorder: Arc::clone(&self.recorder),
-                is_open: self.pace != Pace::Closed,
+                is_open: self.pace != SendSchedule::Closed,
                 written: (self.writing.is_sealed && length.is_none()).then(Mutex::default),
                 in_transaction: length.map(|_| Mutex::default()),
             });

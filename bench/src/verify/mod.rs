@@ -56,7 +56,7 @@ struct ProducerHistory {
 
 /// The findings of a verifier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Verdict {
+pub struct IntegrityReport {
     /// The number of distinct records with a valid seal.
     pub verified: u64,
     /// The number of missing records. It is unknown if not all records were read.
@@ -73,7 +73,7 @@ pub struct Verdict {
     pub foreign: u64,
 }
 
-impl Verdict {
+impl IntegrityReport {
     /// Returns whether there are no errors.
     pub fn is_clean(&self) -> bool {
         let lost = self.lost.unwrap_or(0);
@@ -94,7 +94,7 @@ impl Verdict {
     }
 }
 
-impl fmt::Display for Verdict {
+impl fmt::Display for IntegrityReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { verified, lost, duplicated, reordered, corrupt, aborted, foreign } = self;
         write!(f, "{verified} verified, ")?;
@@ -156,10 +156,11 @@ impl Verifier {
 
     /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements were not tracked, every number below the
     /// highest one seen is assumed to have been written.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> IntegrityReport {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;
-        let mut verdict = Verdict { lost, corrupt, aborted, foreign, ..Verdict::default() };
+        let mut verdict =
+            IntegrityReport { lost, corrupt, aborted, foreign, ..IntegrityReport::default() };
         for history in self.producers.values() {
             verdict.verified += history.seen.len();
             verdict.duplicated += history.duplicated;

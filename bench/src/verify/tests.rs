@@ -56,7 +56,7 @@ proptest! {
     fn an_omitted_record_is_lost(count in 2u64..200, at: prop::sample::Index) {
         let hole = at.index(count as usize - 1) as u64;
         let verifier = verifier((0..count).filter(|number| *number != hole).map(|number| (0, 0, number)));
-        prop_assert_eq!(verifier.verdict(), Verdict { verified: count - 1, lost: Some(1), ..Verdict::default() });
+        prop_assert_eq!(verifier.verdict(), IntegrityReport { verified: count - 1, lost: Some(1), ..IntegrityReport::default() });
         prop_assert_eq!(verifier.gaps(5).len(), 1);
     }
 
@@ -65,7 +65,7 @@ proptest! {
         let again = at.index(count as usize) as u64;
         let seen = (0..count).chain([again]).map(|number| (0, 0, number));
         let verdict = verifier(seen).verdict();
-        prop_assert_eq!(verdict, Verdict { verified: count, lost: Some(0), duplicated: 1, ..Verdict::default() });
+        prop_assert_eq!(verdict, IntegrityReport { verified: count, lost: Some(0), duplicated: 1, ..IntegrityReport::default() });
     }
 
     #[test]
@@ -74,7 +74,7 @@ proptest! {
         let mut numbers: Vec<u64> = (0..count).collect();
         numbers.swap(at, at + 1);
         let verdict = verifier(numbers.into_iter().map(|number| (0, 0, number))).verdict();
-        prop_assert_eq!(verdict, Verdict { verified: count, lost: Some(0), reordered: 1, ..Verdict::default() });
+        prop_assert_eq!(verdict, IntegrityReport { verified: count, lost: Some(0), reordered: 1, ..IntegrityReport::default() });
     }
 }
 
@@ -112,7 +112,8 @@ fn aborted_records_must_not_be_read() {
     assert!(verifier.read(&record(seal(0, 1))).is_some(), "committed under the same number");
     assert!(verifier.verdict().is_clean());
     assert!(verifier.read(&record(aborted)).is_none());
-    let expected = Verdict { verified: 2, lost: Some(0), aborted: 1, ..Verdict::default() };
+    let expected =
+        IntegrityReport { verified: 2, lost: Some(0), aborted: 1, ..IntegrityReport::default() };
     assert_eq!(verifier.verdict(), expected);
     assert!(!expected.is_clean());
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use engine::group::GroupState;
 use engine::group::consumer::ConsumerGroupState;
-use protocol::extension::{Backlog, Pace};
+use protocol::extension::{Backlog, LagTrend};
 use server::coordinators::positions::{Group, Position};
 use server::telemetry::foreign::*;
 use server::telemetry::rows::*;
@@ -58,7 +58,7 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs.iter().any(|it| it.is_troubled() && (members > 0 || !it.is_brief)),
-        members > 0 || backlogs.iter().any(|it| it.pace() == Pace::Reading),
+        members > 0 || backlogs.iter().any(|it| it.pace() == LagTrend::Reading),
         backlogs.iter().any(Backlog::is_troubled),
     ]
 }

@@ -19,7 +19,7 @@ pub(crate) struct GroupLag {
     pub(crate) lag: i64,
     /// True if `lag` includes all partitions of the group.
     pub(crate) is_complete: bool,
-    /// The name of its [`Pace`](protocol::extension::Pace); empty if it is unknown.
+    /// The name of its [`LagTrend`](protocol::extension::LagTrend); empty if it is unknown.
     pub(crate) pace: String,
     /// The age of its oldest unread record.
     pub(crate) age_ms: Option<i64>,

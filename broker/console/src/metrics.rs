@@ -94,7 +94,7 @@ async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<Pipel
     if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }
 }
 
-/// Adds the problems that the verdict finds in pipelines.
+/// Adds the problems that the health report finds in pipelines.
 fn problems(facts: &PipelineFacts, page: &mut Page) {
     let problems = facts.problems();
     for kind in ProblemKind::ALL {

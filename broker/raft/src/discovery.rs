@@ -24,13 +24,13 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
+use super::discovery_step::{DiscoveryStep, judge};
 use super::host::RaftHost;
 use super::membership::HEARD_WITHIN;
 use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
 use super::network::Lane;
 use super::start_error::StartError;
 use super::types::Member;
-use super::verdict::{Verdict, judge};
 
 /// The timeout for another controller's introduction.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -77,7 +77,7 @@ impl RaftHost {
         let mut objection = Some(objection).filter(|_| self.local.adopted().is_none());
         loop {
             match judge(&me, self.local.adopted(), options, &answers) {
-                Verdict::Create(founders) => {
+                DiscoveryStep::Create(founders) => {
                     if let Some(objection) = objection.take()
                         && let Some(why) = objection.await
                     {
@@ -85,12 +85,12 @@ impl RaftHost {
                     }
                     self.local.initialize(founders).await.map_err(StartError::Failed)?;
                 }
-                Verdict::Join(members) => {
+                DiscoveryStep::Join(members) => {
                     log_if_new(&mut last_logged, self.request_join(&me, options, members).await)
                 }
-                Verdict::Wait(why) => log_if_new(&mut last_logged, why),
-                Verdict::Refuse(why) => return Err(StartError::Voters(why)),
-                Verdict::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
+                DiscoveryStep::Wait(why) => log_if_new(&mut last_logged, why),
+                DiscoveryStep::Refuse(why) => return Err(StartError::Voters(why)),
+                DiscoveryStep::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
             }
             if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
                 return Ok(());

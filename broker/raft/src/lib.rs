@@ -39,6 +39,7 @@ mod connections;
 mod contact;
 mod controller_loop;
 mod discovery;
+mod discovery_step;
 mod disk_watchdog;
 mod failure_detector;
 #[cfg(test)]
@@ -74,7 +75,6 @@ mod test_support;
 #[cfg(test)]
 mod tests;
 mod types;
-mod verdict;
 mod voters;
 mod watch;
 mod writer;

@@ -28,7 +28,7 @@ enum Task {
     Reserve(u64, oneshot::Sender<()>),
     /// Writes without changing anything, to check that the disk responds.
     Touch(oneshot::Sender<()>),
-    /// Stops the writer after the current [`Round`] of requests.
+    /// Stops the writer after the current [`WriteBatch`] of requests.
     Close(oneshot::Sender<()>),
 }
 
@@ -135,7 +135,7 @@ impl Writer {
 
 /// The requests that arrived while the previous round was being written.
 #[derive(Default)]
-struct Round {
+struct WriteBatch {
     records: Vec<JournalRecord>,
     confirmed: Option<String>,
     reserve: u64,
@@ -150,7 +150,7 @@ impl WriterTask {
     pub(crate) async fn run(self) {
         let Self { mut journal, mut tasks, free_bytes, synced, workers } = self;
         while let Some(first) = tasks.recv().await {
-            let mut round = Round::default();
+            let mut round = WriteBatch::default();
             round.add(first);
             while let Ok(next) = tasks.try_recv() {
                 round.add(next);
@@ -169,7 +169,7 @@ impl WriterTask {
     }
 }
 
-impl Round {
+impl WriteBatch {
     fn add(&mut self, task: Task) {
         match task {
             Task::Write(records, done) => {

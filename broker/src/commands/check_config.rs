@@ -56,7 +56,7 @@ impl CheckConfig {
 
     fn print(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let report = self.report();
-        let verdict = Verdict::of(&report, self.strict);
+        let verdict = ConfigCheck::of(&report, self.strict);
         let keys = self.keys(&report);
         match self.output.format {
             OutputFormat::Json | OutputFormat::Yaml => {
@@ -136,13 +136,13 @@ fn problems(report: &Report) -> Listing {
 }
 
 /// The result of the check: whether a broker would start.
-struct Verdict {
+struct ConfigCheck {
     errors: usize,
     warnings: usize,
     is_strict: bool,
 }
 
-impl Verdict {
+impl ConfigCheck {
     fn of(report: &Report, is_strict: bool) -> Self {
         let count = |severity| report.problems.iter().filter(|p| p.severity == severity).count();
         Self { errors: count(Severity::Error), warnings: count(Severity::Warning), is_strict }

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use protocol::extension::{Backlog, CommitWait, Pace, Pipelines};
+use protocol::extension::{Backlog, CommitWait, LagTrend, Pipelines};
 
 use super::problem::{Problem, ProblemKind};
-use super::verdict::{Finding, Severity};
+use super::report::{Finding, Severity};
 use super::words;
 use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 
@@ -57,14 +57,16 @@ fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     Some(match backlog.pace() {
         _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
-        Pace::Stuck if backlog.is_unassigned => (S::Warning, K::UnreadTopic),
-        Pace::Stuck if backlog.uncommitted_partition.is_none() => (S::Warning, K::StuckGroup),
-        Pace::Stuck if backlog.group.starts_with(CONSOLE_CONSUMER) => return None,
-        Pace::Stuck if backlog.blocked_partition.is_some() => (S::Warning, K::StuckGroup),
-        Pace::Stuck => (S::Warning, K::NeverCommitted),
-        Pace::Stopped if was_experiment => (S::Notice, K::StoppedGroup),
-        Pace::Stopped => (S::Warning, K::StoppedGroup),
-        Pace::CaughtUp | Pace::Reading | Pace::Abandoned => (S::Notice, K::DeletedUnread),
+        LagTrend::Stuck if backlog.is_unassigned => (S::Warning, K::UnreadTopic),
+        LagTrend::Stuck if backlog.uncommitted_partition.is_none() => (S::Warning, K::StuckGroup),
+        LagTrend::Stuck if backlog.group.starts_with(CONSOLE_CONSUMER) => return None,
+        LagTrend::Stuck if backlog.blocked_partition.is_some() => (S::Warning, K::StuckGroup),
+        LagTrend::Stuck => (S::Warning, K::NeverCommitted),
+        LagTrend::Stopped if was_experiment => (S::Notice, K::StoppedGroup),
+        LagTrend::Stopped => (S::Warning, K::StoppedGroup),
+        LagTrend::CaughtUp | LagTrend::Reading | LagTrend::Abandoned => {
+            (S::Notice, K::DeletedUnread)
+        }
     })
 }
 

@@ -4,7 +4,7 @@
 use protocol::extension::{Limit, LimitUsage, Pipelines};
 
 use super::problem::{Problem, ProblemKind};
-use super::verdict::{Finding, Severity};
+use super::report::{Finding, Severity};
 use super::words;
 use crate::wording::grouped;
 

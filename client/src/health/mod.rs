@@ -1,4 +1,4 @@
-//! The rules for outages, the health of partitions, the lag of groups and the [`Verdict`] about pipelines, which the commands, the web console
+//! The rules for outages, the health of partitions, the lag of groups and the [`HealthReport`] about pipelines, which the commands, the web console
 //! and the metrics share.
 //!
 //! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a broker's own metadata. Brokers measure
@@ -12,11 +12,11 @@ mod pipelines;
 mod problem;
 mod refusals;
 mod replicas;
+mod report;
 mod rhythm;
 mod silence;
 #[cfg(test)]
 mod tests;
-mod verdict;
 mod words;
 
 pub use self::lag::{lag, unread};
@@ -27,6 +27,6 @@ pub use self::outage::{
 pub use self::pipelines::PipelineFacts;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};
+pub use self::report::{Finding, HealthReport, Severity};
 pub use self::rhythm::is_steady;
 pub use self::silence::SILENCE_REPORTED_MS_MAX;
-pub use self::verdict::{Finding, Severity, Verdict};

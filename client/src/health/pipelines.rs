@@ -1,4 +1,4 @@
-//! The facts about pipelines from all brokers. docs/decisions/verdict.md explains the rules that judge them.
+//! The facts about pipelines from all brokers. docs/decisions/health-report.md explains the rules that judge them.
 
 use std::collections::BTreeSet;
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::verdict::{Finding, Severity};
+use super::report::{Finding, Severity};
 use super::words;
 use crate::wording::{NAMED_MAX, grouped};
 

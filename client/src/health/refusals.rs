@@ -5,7 +5,7 @@ use protocol::extension::{Pipelines, Refusal};
 use protocol::{ApiKey, ErrorCode};
 
 use super::problem::{Problem, ProblemKind};
-use super::verdict::{Finding, Severity};
+use super::report::{Finding, Severity};
 use super::{rhythm, words};
 
 /// The shortest span of refusals that is a problem.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use protocol::extension::{ClientName, Pipelines, Refusal, Rhythm, TopicWrites};
 
 use super::problem::{Problem, ProblemKind};
+use super::report::{Finding, Severity};
 use super::rhythm::{has_ended, is_steady, max_wait_ms};
-use super::verdict::{Finding, Severity};
 use super::words;
 
 /// A silence is reported for this many times as long as the writes have lasted, so that a finished load is soon forgotten.

@@ -1,4 +1,4 @@
-//! Each situation of a pipeline, with its verdict.
+//! Each situation of a pipeline, with its health report.
 
 use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::*;

@@ -26,7 +26,7 @@ use crate::admin::Admin;
 use crate::boxed;
 use crate::error::Error;
 use backlog::dead_letter_topic;
-use round::{Entry, Round, Source};
+use round::{Entry, ReplayBatch, Source};
 use round_size::RoundSize;
 use writer::Writer;
 
@@ -130,7 +130,7 @@ impl Report {
         self.replayed.values().sum()
     }
 
-    fn add(&mut self, partition: &TopicPartition, round: Round) {
+    fn add(&mut self, partition: &TopicPartition, round: ReplayBatch) {
         self.failures.extend(round.failures(partition));
         for (_, entry) in round.entries {
             match entry {
@@ -190,12 +190,16 @@ impl Run<'_> {
     }
 
     /// Finds the jobs that their topics refuse.
-    async fn commit_singly(&mut self, of: &TopicPartition, round: Round) -> Result<(), Error> {
+    async fn commit_singly(
+        &mut self,
+        of: &TopicPartition,
+        round: ReplayBatch,
+    ) -> Result<(), Error> {
         for (offset, entry) in round.entries {
             if self.is_over() {
                 break;
             }
-            let mut single = Round { entries: vec![(offset, entry)], next: offset.next() };
+            let mut single = ReplayBatch { entries: vec![(offset, entry)], next: offset.next() };
             match self.commit(of, &single).await {
                 Err(error) if is_refusal(&error) => {
                     single.entries = vec![(offset, Entry::Failed(error.to_string()))];
@@ -209,7 +213,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn commit(&mut self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
+    async fn commit(&mut self, of: &TopicPartition, round: &ReplayBatch) -> Result<(), Error> {
         let mut after = self.backlog.clone();
         let obstacle = round.failures(of).next().filter(|_| !self.plan.skips_failures);
         after.advance(of, obstacle.map_or(round.next, |it| it.offset));
@@ -222,7 +226,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn announce_failures(&self, of: &TopicPartition, round: &Round) -> Result<(), Error> {
+    fn announce_failures(&self, of: &TopicPartition, round: &ReplayBatch) -> Result<(), Error> {
         let announced = round.failures(of).try_for_each(|it| (self.plan.announce)(&it));
         announced.map_err(|error| Error::Invalid(format!("cannot report a failed letter: {error}")))
     }

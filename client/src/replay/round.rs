@@ -22,7 +22,7 @@ const ENTRIES_MAX: usize = 500;
 
 /// Consecutive records of one partition of the dead letter topic.
 #[derive(Debug)]
-pub(super) struct Round {
+pub(super) struct ReplayBatch {
     pub(super) entries: Vec<(Offset, Entry)>,
     /// The position after them.
     pub(super) next: Offset,
@@ -55,7 +55,7 @@ struct Target {
     partitions: usize,
 }
 
-impl Round {
+impl ReplayBatch {
     /// Returns the letters that cannot be replayed.
     pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedDeadLetter> {
         self.entries.iter().filter_map(|(offset, entry)| match entry {
@@ -97,8 +97,8 @@ impl<'a> Source<'a> {
         offsets: Range<Offset>,
         limit: RoundSize,
         before: &Report,
-    ) -> Result<Round, Error> {
-        let mut round = Round { entries: Vec::new(), next: offsets.start };
+    ) -> Result<ReplayBatch, Error> {
+        let mut round = ReplayBatch { entries: Vec::new(), next: offsets.start };
         let (mut replayed, mut failures, mut bytes) = (before.total(), before.failures.len(), 0);
         while round.next < offsets.end
             && round.entries.len() < ENTRIES_MAX

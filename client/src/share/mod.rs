@@ -1,8 +1,8 @@
 //! The share consumer: a member of a share group (KIP-932), which reads topics as queues.
 //!
 //! [`ShareConsumer::poll`] returns records that are locked for this member. The application [acknowledges](ShareConsumer::acknowledge)
-//! each one. The next poll sends these verdicts, and so does [`ShareConsumer::commit`], which also waits until they are stored. A record
-//! without a verdict is delivered again when its lock expires, or when the consumer is closed.
+//! each one. The next poll sends these acknowledgements, and so does [`ShareConsumer::commit`], which also waits until they are stored. A record
+//! without an acknowledgement is delivered again when its lock expires, or when the consumer is closed.
 
 mod membership;
 mod records;
@@ -74,7 +74,7 @@ pub struct Delivery {
 
 /// A member's decision on a record, with Kafka's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AcknowledgeType {
     /// The offset has no record. The consumer sends this by itself.
     Gap = 0,
     /// The record was processed.
@@ -87,13 +87,13 @@ pub enum Verdict {
     Renew = 4,
 }
 
-/// The leader's answer to the verdicts on records of one partition.
+/// The leader's answer to the acknowledgements on records of one partition.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The partition.
     pub partition: TopicPartition,
-    /// The offsets, with their verdicts.
-    pub verdicts: Vec<(Range<i64>, Verdict)>,
+    /// The offsets, with their acknowledgements.
+    pub acknowledge_types: Vec<(Range<i64>, AcknowledgeType)>,
     /// After an error, the records may be delivered again.
     pub result: Result<(), Error>,
 }
@@ -152,12 +152,12 @@ impl ShareConsumer {
         }
     }
 
-    /// Calls `listener` with the outcome of all verdicts, from within the consumer's methods.
+    /// Calls `listener` with the outcome of all acknowledgements, from within the consumer's methods.
     pub fn listen(&mut self, listener: impl FnMut(&Outcome) + Send + Sync + 'static) {
         self.listener = Box::new(listener);
     }
 
-    /// Sends the verdicts so far, and returns records; none if there are none within `max_wait`. It may be cancelled.
+    /// Sends the acknowledgements so far, and returns records; none if there are none within `max_wait`. It may be cancelled.
     ///
     /// # Errors
     ///
@@ -197,17 +197,17 @@ impl ShareConsumer {
         }
     }
 
-    /// Notes the verdict on a record.
-    pub fn acknowledge(&mut self, delivery: &Delivery, verdict: Verdict) {
+    /// Notes the acknowledgement on a record.
+    pub fn acknowledge(&mut self, delivery: &Delivery, acknowledge_type: AcknowledgeType) {
         let Record { partition, offset, .. } = &delivery.record;
         self.sessions.entry(delivery.leader).or_default().note(
             (delivery.topic, partition),
             offset.get()..offset.get() + 1,
-            verdict,
+            acknowledge_type,
         );
     }
 
-    /// Sends the verdicts so far, and waits until the leaders have answered.
+    /// Sends the acknowledgements so far, and waits until the leaders have answered.
     ///
     /// # Errors
     ///
@@ -276,7 +276,7 @@ impl ShareConsumer {
         }
     }
 
-    /// Takes in a response. Returns the first failure of its verdicts.
+    /// Takes in a response. Returns the first failure of its acknowledgements.
     fn finish(&mut self, mut exchange: Exchange) -> Option<Error> {
         let session = self.sessions.entry(exchange.leader).or_default();
         for error in session.finish(&mut exchange, &mut self.received) {

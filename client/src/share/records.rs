@@ -7,7 +7,7 @@ use protocol::ids::{TopicId, TopicPartition};
 use protocol::messages::share_fetch_response::PartitionData;
 
 use super::session::Exchange;
-use super::{Delivery, Verdict};
+use super::{AcknowledgeType, Delivery};
 use crate::consumer::Record;
 use crate::error::Error;
 
@@ -17,7 +17,7 @@ pub(super) fn decode(
     (topic, partition): (TopicId, &TopicPartition),
     result: PartitionData,
     received: &mut Vec<Delivery>,
-    mut note: impl FnMut(Range<i64>, Verdict),
+    mut note: impl FnMut(Range<i64>, AcknowledgeType),
 ) -> Result<(), Error> {
     let acquired = result
         .acquired_records
@@ -37,11 +37,11 @@ pub(super) fn decode(
                     Some(passed)
                         .filter(|it| !it.is_empty())
                         .into_iter()
-                        .for_each(|gap| note(gap, Verdict::Gap));
+                        .for_each(|gap| note(gap, AcknowledgeType::Gap));
                 }
                 let Some((range, count)) = acquired.peek_mut() else { break };
                 if range.start < offset.get() {
-                    note(range.start..offset.get(), Verdict::Gap);
+                    note(range.start..offset.get(), AcknowledgeType::Gap);
                 } else if range.start > offset.get() {
                     continue;
                 }
@@ -63,8 +63,11 @@ pub(super) fn decode(
             Ok(())
         },
     );
-    let verdict = if decoded.is_ok() { Verdict::Gap } else { Verdict::Release };
-    acquired.filter(|(range, _)| !range.is_empty()).for_each(|(range, _)| note(range, verdict));
+    let acknowledge_type =
+        if decoded.is_ok() { AcknowledgeType::Gap } else { AcknowledgeType::Release };
+    acquired
+        .filter(|(range, _)| !range.is_empty())
+        .for_each(|(range, _)| note(range, acknowledge_type));
     decoded.map_err(|error| {
         Error::refused(
             format!("read {partition}"),

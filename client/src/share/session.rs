@@ -10,7 +10,7 @@ use protocol::messages::share_fetch_response::PartitionData as Fetched;
 use protocol::{ApiKey, ErrorCode, StrBytes};
 use tokio::time::Instant;
 
-use super::{Delivery, Outcome, Place, ShareOptions, Verdict, records};
+use super::{AcknowledgeType, Delivery, Outcome, Place, ShareOptions, records};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
 use crate::wire::millis;
@@ -33,9 +33,9 @@ pub(super) struct Session {
     epoch: i32,
     /// The partitions that the leader fetches.
     partitions: BTreeMap<Place, TopicPartition>,
-    /// The verdicts that are not sent yet.
+    /// The acknowledgements that are not sent yet.
     pending: BTreeMap<Place, Outcome>,
-    /// While a request is in flight, whether it has verdicts.
+    /// While a request is in flight, whether it has acknowledgements.
     in_flight: Option<bool>,
     /// True after a failure, until the metadata is refreshed.
     pub(super) is_paused: bool,
@@ -62,16 +62,23 @@ impl Session {
         &mut self,
         (topic, partition): (TopicId, &TopicPartition),
         offsets: Range<i64>,
-        verdict: Verdict,
+        acknowledge_type: AcknowledgeType,
     ) {
-        let new = || Outcome { partition: partition.clone(), verdicts: Vec::new(), result: Ok(()) };
-        let verdicts =
-            &mut self.pending.entry((topic, partition.partition)).or_insert_with(new).verdicts;
-        match verdicts.last_mut() {
-            Some((last, known)) if last.end == offsets.start && *known == verdict => {
+        let new = || Outcome {
+            partition: partition.clone(),
+            acknowledge_types: Vec::new(),
+            result: Ok(()),
+        };
+        let acknowledge_types = &mut self
+            .pending
+            .entry((topic, partition.partition))
+            .or_insert_with(new)
+            .acknowledge_types;
+        match acknowledge_types.last_mut() {
+            Some((last, known)) if last.end == offsets.start && *known == acknowledge_type => {
                 last.end = offsets.end
             }
-            _ => verdicts.push((offsets, verdict)),
+            _ => acknowledge_types.push((offsets, acknowledge_type)),
         }
     }
 
@@ -93,9 +100,9 @@ impl Session {
         let renews = self
             .pending
             .values()
-            .flat_map(|it| &it.verdicts)
-            .any(|(_, verdict)| *verdict == Verdict::Renew);
-        // The verdicts of a session that has ended fail by themselves.
+            .flat_map(|it| &it.acknowledge_types)
+            .any(|(_, acknowledge_type)| *acknowledge_type == AcknowledgeType::Renew);
+        // The acknowledgements of a session that has ended fail by themselves.
         let fetches = !(wanted.is_empty() || self.is_paused || renews)
             && (self.epoch != OPEN || self.pending.is_empty());
         let closes = purpose == Purpose::Close && self.epoch != OPEN;
@@ -105,7 +112,7 @@ impl Session {
         let mut outcomes = std::mem::take(&mut self.pending);
         self.in_flight = Some(!outcomes.is_empty());
         let mut named = BTreeMap::from_iter(
-            outcomes.iter_mut().map(|(place, it)| (*place, batches(&mut it.verdicts))),
+            outcomes.iter_mut().map(|(place, it)| (*place, batches(&mut it.acknowledge_types))),
         );
         let mut forgotten = Vec::new();
         if fetches {
@@ -178,7 +185,9 @@ impl Session {
                 })
                 .err(),
             );
-            let note = |offsets, verdict| self.note((topic, &partition), offsets, verdict);
+            let note = |offsets, acknowledge_type| {
+                self.note((topic, &partition), offsets, acknowledge_type)
+            };
             errors.extend(
                 records::decode(exchange, (topic, &partition), result, received, note).err(),
             );
@@ -203,20 +212,23 @@ fn by_topic(named: BTreeMap<Place, Vec<AcknowledgementBatch>>) -> Vec<Acknowledg
         .collect()
 }
 
-/// Sorts verdicts, and converts them. Of two verdicts on a record, the first one counts.
-fn batches(verdicts: &mut Vec<(Range<i64>, Verdict)>) -> Vec<AcknowledgementBatch> {
+/// Sorts acknowledgements, and converts them. Of two acknowledgements on a record, the first one counts.
+fn batches(
+    acknowledge_types: &mut Vec<(Range<i64>, AcknowledgeType)>,
+) -> Vec<AcknowledgementBatch> {
     let mut end = 0;
-    verdicts.sort_by_key(|(offsets, _)| offsets.start);
-    verdicts.retain_mut(|(offsets, _)| {
+    acknowledge_types.sort_by_key(|(offsets, _)| offsets.start);
+    acknowledge_types.retain_mut(|(offsets, _)| {
         (offsets.start, end) = (offsets.start.max(end), offsets.end.max(end));
         !offsets.is_empty()
     });
-    let batch = |(offsets, verdict): &(Range<i64>, Verdict)| AcknowledgementBatch {
-        first_offset: offsets.start,
-        last_offset: offsets.end - 1,
-        acknowledge_types: vec![*verdict as i8],
-    };
-    verdicts.iter().map(batch).collect()
+    let batch =
+        |(offsets, acknowledge_type): &(Range<i64>, AcknowledgeType)| AcknowledgementBatch {
+            first_offset: offsets.start,
+            last_offset: offsets.end - 1,
+            acknowledge_types: vec![*acknowledge_type as i8],
+        };
+    acknowledge_types.iter().map(batch).collect()
 }
 
 impl Request {

@@ -63,7 +63,7 @@ messages! {
 
 /// The way in which a group deals with its unread records, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Pace {
+pub enum LagTrend {
     /// It has read everything.
     CaughtUp,
     /// It has had no member and no commit for a day.
@@ -76,7 +76,7 @@ pub enum Pace {
     Stuck,
 }
 
-impl Pace {
+impl LagTrend {
     /// Returns the name that users see.
     pub const fn name(self) -> &'static str {
         match self {
@@ -91,21 +91,21 @@ impl Pace {
 
 impl Backlog {
     /// Judges the group's progress.
-    pub fn pace(&self) -> Pace {
+    pub fn pace(&self) -> LagTrend {
         match (self.members, self.stalled_ms >= STUCK_AFTER_MS) {
-            _ if self.age_ms.is_none() => Pace::CaughtUp,
-            _ if self.idle_ms >= ABANDONED_AFTER_MS => Pace::Abandoned,
+            _ if self.age_ms.is_none() => LagTrend::CaughtUp,
+            _ if self.idle_ms >= ABANDONED_AFTER_MS => LagTrend::Abandoned,
             // A consumer that assigns its own partitions commits without being a member.
-            (_, false) => Pace::Reading,
-            (0, true) => Pace::Stopped,
-            (_, true) => Pace::Stuck,
+            (_, false) => LagTrend::Reading,
+            (0, true) => LagTrend::Stopped,
+            (_, true) => LagTrend::Stuck,
         }
     }
 
     /// Returns whether the group is stuck or stopped, or has recently lost records. An abandoned group has no troubles.
     pub fn is_troubled(&self) -> bool {
         let has_lost = self.is_in_gap || self.lost_ms.is_some_and(|ago| ago < LOSS_REPORTED_MS);
-        self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.pace() >= Pace::Stopped)
+        self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.pace() >= LagTrend::Stopped)
     }
 
     /// Combines the backlogs of one group into one, with the worst value of each field. Returns `None` if there are none.

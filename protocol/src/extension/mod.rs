@@ -20,7 +20,7 @@ mod unread_records;
 use bytes::Bytes;
 use uuid::Uuid;
 
-pub use self::backlog::{Backlog, DescribeBacklogs, Pace};
+pub use self::backlog::{Backlog, DescribeBacklogs, LagTrend};
 pub use self::backup::{
     ClaimBackups, DescribeForeignBackups, ForeignRecords, InitializeStore, ListBackups,
     ListedBackup, TakeBackup,

@@ -1,4 +1,4 @@
-//! The facts from which the verdict judges pipelines: refusals, the rhythm of writes, and groups in trouble.
+//! The facts from which the health report judges pipelines: refusals, the rhythm of writes, and groups in trouble.
 //!
 //! All durations are in milliseconds. They are relative to the response, so the clocks of the brokers need not agree.
 

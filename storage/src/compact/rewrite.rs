@@ -53,9 +53,9 @@ pub struct Rules {
 /// A callback that gets the size of each batch before the round processes it. It may block, which throttles the round, or return `Break`,
 /// which ends the round.
 #[derive(Clone, Copy)]
-pub struct Pace<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
+pub struct ThrottleFn<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
 
-impl<'a> Pace<'a> {
+impl<'a> ThrottleFn<'a> {
     /// Wraps a callback.
     pub fn new(callback: &'a dyn Fn(u64) -> ControlFlow<()>) -> Self {
         Self(callback)
@@ -74,7 +74,7 @@ impl<'a> Pace<'a> {
     }
 }
 
-impl fmt::Debug for Pace<'_> {
+impl fmt::Debug for ThrottleFn<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Pace")
     }
@@ -82,7 +82,7 @@ impl fmt::Debug for Pace<'_> {
 
 /// A compaction round of one log. The fields hold the state at the time of planning; sealed segments do not change.
 #[derive(Clone, Debug)]
-pub struct Round<'a> {
+pub struct CompactionPass<'a> {
     /// The log's disk.
     pub disk: &'a AnyDisk,
     /// The partition's directory.
@@ -101,7 +101,7 @@ pub struct Round<'a> {
     /// The limits.
     pub rules: Rules,
     /// The throttle.
-    pub pace: Pace<'a>,
+    pub pace: ThrottleFn<'a>,
 }
 
 /// The reason why a round ended early. Segments that were already swapped in stay, and the log remains valid.
@@ -113,7 +113,7 @@ pub enum CompactError {
     /// A batch is damaged, or its format cannot be compacted. The log is not compacted until this is resolved.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// The round's [`Pace`] ended it.
+    /// The round's [`ThrottleFn`] ended it.
     #[error("the round was stopped")]
     Stopped,
 }
@@ -147,7 +147,7 @@ pub enum Step {
     Unchanged,
 }
 
-impl<'a> Round<'a> {
+impl<'a> CompactionPass<'a> {
     /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
         let dirty = || {
@@ -232,7 +232,7 @@ impl<'a> Round<'a> {
 /// Rewrites the groups of segments one by one.
 #[derive(Debug)]
 pub struct Rewriter<'a> {
-    round: Round<'a>,
+    round: CompactionPass<'a>,
     groups: std::vec::IntoIter<Range<usize>>,
     retain: Retain<'a>,
 }

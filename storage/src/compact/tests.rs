@@ -187,7 +187,7 @@ impl World {
         };
         let segments = self.segments.clone();
         let disk = self.disk.clone();
-        let round = Round {
+        let round = CompactionPass {
             disk: &disk.any(),
             dir: dir(),
             segments: &segments,
@@ -196,7 +196,7 @@ impl World {
             producers: &producers,
             now,
             rules,
-            pace: Pace::free(),
+            pace: ThrottleFn::free(),
         };
         let map = round.read()?;
         let mut rewriter = round.rewriter(&map);

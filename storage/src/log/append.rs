@@ -12,7 +12,7 @@ use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 
 use super::{Log, Sealed, produced};
 use crate::disk::has_run_out;
-use crate::producer::{Origin, ProducedBatch, Rejected, Verdict};
+use crate::producer::{AppendCheck, Origin, ProducedBatch, Rejected};
 use crate::segment::Segment;
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::writer::Writer;
@@ -232,8 +232,8 @@ impl Log {
         origin: Origin,
     ) -> Result<Option<Appended>, AppendError> {
         match self.producers.check(batches, origin)? {
-            Verdict::Append => Ok(None),
-            Verdict::Duplicate(known) => Ok(Some(Appended {
+            AppendCheck::Append => Ok(None),
+            AppendCheck::Duplicate(known) => Ok(Some(Appended {
                 base_offset: known.base_offset(),
                 last_offset: known.last_offset,
                 log_append_time: self.log_append_time(known.timestamp),

@@ -20,7 +20,9 @@ use super::{Log, Removal, Sealed};
 use crate::compact::rewrite::Step;
 use crate::compact::schedule::{DirtyRange, Policy};
 use crate::compact::swap::Old;
-use crate::compact::{CompactError, LastRecord, Pace, Round, Rules, Segment as Facts, Swap};
+use crate::compact::{
+    CompactError, CompactionPass, LastRecord, Rules, Segment as Facts, Swap, ThrottleFn,
+};
 use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, Segment, View, Walk};
@@ -126,7 +128,7 @@ impl Compaction {
         dirty_range: DirtyRange,
         now: TimestampMs,
         rules: Rules,
-        pace: Pace<'_>,
+        pace: ThrottleFn<'_>,
         swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
         match self.run_to_end(dirty_range, now, rules, pace, swap_in) {
@@ -140,11 +142,11 @@ impl Compaction {
         dirty_range: DirtyRange,
         now: TimestampMs,
         rules: Rules,
-        pace: Pace<'_>,
+        pace: ThrottleFn<'_>,
         mut swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
         let (segments, aborted) = (self.facts(false)?, self.aborted()?);
-        let round = Round {
+        let round = CompactionPass {
             disk: &self.disk,
             dir: &self.dir,
             segments: &segments,

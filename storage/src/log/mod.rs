@@ -93,7 +93,7 @@ pub use open::Opening;
 pub use open_error::OpenError;
 pub use prefix::{Prefix, SharedSegment};
 pub use read::{ReadError, ReadLimits, ReadPlan};
-pub use recover::{Cut, Lost, Recovery};
+pub use recover::{Lost, Recovery, TruncatedTail};
 pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};
 pub use repair::{Damage, Inspection, SegmentRepair, SegmentRepairError, SegmentSnapshot};
 pub use retention::{Removal, Retained};

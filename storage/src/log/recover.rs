@@ -40,7 +40,7 @@ pub struct Recovery {
     /// The size of the batches that were read and checked; 0 after a clean shutdown.
     pub scanned_bytes: u64,
     /// The data that was cut off, unless it was all zeros.
-    pub cut: Option<Cut>,
+    pub cut: Option<TruncatedTail>,
     /// Records that had been durable and are missing. Before the next append, checkpoints that cover them must be lowered to the log's end,
     /// as for [`Log::truncate_to`](super::Log::truncate_to).
     pub lost: Option<Lost>,
@@ -59,7 +59,7 @@ pub struct Lost {
 
 /// A hole in the log, and the data after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct TruncatedTail {
     /// The new log end offset.
     pub at: Offset,
     /// The size of the removed data.
@@ -178,7 +178,8 @@ impl Loader<'_> {
             let Rules { expected: end, epoch: latest, .. } = scanned.next;
             let found = update_files(segment, scanned, is_newest)?;
             if !continues {
-                report.cut = (removed_bytes > 0).then_some(Cut { at: end, bytes: removed_bytes });
+                report.cut =
+                    (removed_bytes > 0).then_some(TruncatedTail { at: end, bytes: removed_bytes });
                 return Ok((found, end));
             }
             (at, epoch) = (at + 1, latest);

@@ -52,7 +52,7 @@ pub enum TruncateError {
 
 /// The place at which a log is truncated.
 #[derive(Clone, Copy, Debug)]
-struct CutAt {
+struct TruncationPoint {
     /// The base of the segment that becomes the active one.
     segment: Offset,
     /// The new end of its data.
@@ -135,20 +135,20 @@ impl Log {
     }
 
     /// Finds the place at which to truncate the log to remove `offset` and everything after it.
-    fn find_cut(&self, offset: Offset) -> Result<CutAt, TruncateError> {
+    fn find_cut(&self, offset: Offset) -> Result<TruncationPoint, TruncateError> {
         let view = self.views_from(offset).next().expect("a log has a segment");
         let segment = view.segment.base();
         Ok(match view.locate(offset, Access::Blocking)? {
             Some(batch) => {
                 let end = offset.min(batch.header.base_offset);
-                CutAt { segment, position: batch.position, end }
+                TruncationPoint { segment, position: batch.position, end }
             }
             // Compaction removed everything from there on.
-            None => CutAt { segment, position: view.size, end: offset },
+            None => TruncationPoint { segment, position: view.size, end: offset },
         })
     }
 
-    fn cut(&mut self, at: CutAt) -> Result<(), TruncateError> {
+    fn cut(&mut self, at: TruncationPoint) -> Result<(), TruncateError> {
         self.begin_truncation()?;
         if self.active.base() > at.segment {
             while self.active.base() > at.segment {

@@ -47,7 +47,7 @@ pub enum Origin {
 
 /// The result of a successful check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AppendCheck {
     /// Append the batches, then apply each of them.
     Append,
     /// Append nothing, and respond with the offsets of this batch, which is already in the log.
@@ -123,7 +123,11 @@ impl Producers {
     ///
     /// # Errors
     /// [`Rejected`], with the error code for the client.
-    pub fn check(&self, batches: &[ProducedBatch], origin: Origin) -> Result<Verdict, Rejected> {
+    pub fn check(
+        &self,
+        batches: &[ProducedBatch],
+        origin: Origin,
+    ) -> Result<AppendCheck, Rejected> {
         // The producer states after the earlier batches of this append. With a single batch, this stays empty and allocates nothing.
         let mut ahead: Vec<(ProducerId, ProducerState)> = Vec::new();
         for (at, batch) in batches.iter().enumerate() {
@@ -132,7 +136,7 @@ impl Producers {
             }
             let logged = self.get(batch.producer_id);
             if let Some(known) = logged.filter(|_| origin.is_client()).and_then(|s| s.find(batch)) {
-                return Ok(Verdict::Duplicate(*known));
+                return Ok(AppendCheck::Duplicate(*known));
             }
             let seen = ahead.iter().rposition(|(id, _)| *id == batch.producer_id);
             let state = seen.and_then(|at| ahead.get(at)).map(|(_, state)| state).or(logged);
@@ -141,7 +145,7 @@ impl Producers {
                 ahead.push((batch.producer_id, after(state, batch)));
             }
         }
-        Ok(Verdict::Append)
+        Ok(AppendCheck::Append)
     }
 }
 

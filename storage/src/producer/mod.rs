@@ -38,7 +38,7 @@ use std::collections::BTreeMap;
 use protocol::ids::{Offset, ProducerId, TimestampMs};
 
 pub use self::batch::{Kind, ProducedBatch};
-pub use self::check::{Origin, Rejected, Verdict};
+pub use self::check::{AppendCheck, Origin, Rejected};
 pub use self::open::CompletedTransaction;
 use self::open::Transactions;
 use self::snapshot::Snapshot;

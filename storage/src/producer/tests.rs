@@ -57,8 +57,8 @@ fn send(
     batch: ProducedBatch,
 ) -> Result<Option<(i64, i64)>, ErrorCode> {
     match producers.check(&[batch], origin) {
-        Ok(Verdict::Append) => Ok(None),
-        Ok(Verdict::Duplicate(b)) => Ok(Some((b.base_offset().get(), b.last_offset.get()))),
+        Ok(AppendCheck::Append) => Ok(None),
+        Ok(AppendCheck::Duplicate(b)) => Ok(Some((b.base_offset().get(), b.last_offset.get()))),
         Err(rejected) => Err(rejected.code()),
     }
 }
@@ -128,7 +128,7 @@ fn sequences_wrap_inside_a_batch_and_between_batches() {
 fn batches_of_one_append_are_checked_together() {
     let producers = Producers::new(Offset::ZERO);
     let good = [data(1, 0, 0, 2, 0), data(2, 0, 9, 1, 2), data(1, 0, 2, 1, 3)];
-    assert_eq!(producers.check(&good, CLIENT), Ok(Verdict::Append));
+    assert_eq!(producers.check(&good, CLIENT), Ok(AppendCheck::Append));
     let gap = [data(1, 0, 0, 2, 0), data(2, 0, 9, 1, 2), data(1, 0, 3, 1, 3)];
     let refused = producers.check(&gap, CLIENT).expect_err("a gap within the append");
     assert_eq!(refused.code(), ErrorCode::OutOfOrderSequenceNumber);

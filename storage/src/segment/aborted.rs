@@ -14,7 +14,7 @@ use super::name::FileKind;
 use super::txn_blocks::TxnBlocks;
 use super::txn_checksum::TxnChecksum;
 use super::txn_index::{AbortedTransaction, Search, TxnIndex};
-use super::{Access, Segment, Surplus};
+use super::{Access, Segment, UnusedSpace};
 use crate::checkpoint::read_if_exists;
 use crate::disk::{Disk, DiskFile, OpenMode, WriteFileError, if_exists, write_file};
 use crate::lock;
@@ -108,7 +108,7 @@ impl Segment {
             _ => Known::Whole(Arc::clone(&index)),
         };
         drop(aborted);
-        if !matches!(*surplus, Surplus::Growing) {
+        if !matches!(*surplus, UnusedSpace::Growing) {
             self.evict_idle_aborted();
         }
         Ok(index)
@@ -139,7 +139,7 @@ impl Segment {
             let unsaved = &aborted.unsaved;
             (aborted.saved, unsaved.len(), AbortedTransaction::to_bytes(unsaved))
         };
-        if count == 0 || matches!(*surplus, Surplus::Gone) {
+        if count == 0 || matches!(*surplus, UnusedSpace::Gone) {
             return Ok(false);
         }
         let path = self.path(FileKind::TransactionIndex);
@@ -211,8 +211,8 @@ impl Segment {
     }
 
     /// Returns the file's content. A missing file counts as empty only while the segment is part of the log.
-    fn aborted_file(&self, surplus: Surplus) -> io::Result<Vec<u8>> {
-        if matches!(surplus, Surplus::Gone) {
+    fn aborted_file(&self, surplus: UnusedSpace) -> io::Result<Vec<u8>> {
+        if matches!(surplus, UnusedSpace::Gone) {
             return Err(io::ErrorKind::NotFound.into());
         }
         let content = read_if_exists(self.disk(), &self.path(FileKind::TransactionIndex))?;

@@ -74,12 +74,12 @@ pub(crate) struct Segment {
     /// The size of the producer snapshot at its base offset.
     snapshot_bytes: AtomicU64,
     /// Held while the lengths of the segment's files are changed, or its indexes are written.
-    surplus: Mutex<Surplus>,
+    surplus: Mutex<UnusedSpace>,
 }
 
 /// The space after the data in a segment's file.
 #[derive(Clone, Copy, Debug)]
-enum Surplus {
+enum UnusedSpace {
     /// The space is for further appends.
     Growing,
     /// The segment is sealed with this size, and the file may be longer.
@@ -115,7 +115,7 @@ impl Segment {
             aborted: Mutex::default(),
             written: WriteTime::default(),
             snapshot_bytes: AtomicU64::new(0),
-            surplus: Mutex::new(Surplus::Growing),
+            surplus: Mutex::new(UnusedSpace::Growing),
         })
     }
 
@@ -191,14 +191,14 @@ impl Segment {
     /// Returns the size of a sealed segment's data.
     pub(crate) fn sealed_size(&self) -> Option<u64> {
         match *lock(&self.surplus) {
-            Surplus::Growing | Surplus::Gone => None,
-            Surplus::Uncut(size) | Surplus::Cut(size) => Some(size),
+            UnusedSpace::Growing | UnusedSpace::Gone => None,
+            UnusedSpace::Uncut(size) | UnusedSpace::Cut(size) => Some(size),
         }
     }
 
     /// Seals the segment with this size. The unused space can then be released with [`Segment::trim`].
     pub(crate) fn seal(&self, size: u64, largest: Option<TimeEntry>) {
-        *lock(&self.surplus) = Surplus::Uncut(size);
+        *lock(&self.surplus) = UnusedSpace::Uncut(size);
         *lock(&self.largest) = largest;
     }
 
@@ -209,23 +209,23 @@ impl Segment {
 
     /// Marks the segment as sealed, with a file as long as its data.
     pub(crate) fn sealed(&self, size: u64) {
-        *lock(&self.surplus) = Surplus::Cut(size);
+        *lock(&self.surplus) = UnusedSpace::Cut(size);
     }
 
     /// Marks the segment as no longer part of the log. Its files may vanish at any time.
     pub(crate) fn retire(&self) {
-        *lock(&self.surplus) = Surplus::Gone;
+        *lock(&self.surplus) = UnusedSpace::Gone;
         self.log.set_retired(true);
     }
 
     /// Undoes [`Segment::retire`] while the files still exist. `sealed_size` is `None` for the active segment.
     pub(crate) fn reinstate(&self, sealed_size: Option<u64>) {
-        *lock(&self.surplus) = sealed_size.map_or(Surplus::Growing, Surplus::Cut);
+        *lock(&self.surplus) = sealed_size.map_or(UnusedSpace::Growing, UnusedSpace::Cut);
         self.log.set_retired(false);
     }
 
     pub(crate) fn is_retired(&self) -> bool {
-        matches!(*lock(&self.surplus), Surplus::Gone)
+        matches!(*lock(&self.surplus), UnusedSpace::Gone)
     }
 
     /// Removes the segment's files. This blocks.
@@ -244,20 +244,20 @@ impl Segment {
 
     /// Opens the segment for appends again.
     pub(crate) fn unseal(&self) {
-        *lock(&self.surplus) = Surplus::Growing;
+        *lock(&self.surplus) = UnusedSpace::Growing;
     }
 
     /// Truncates a sealed segment's file to its data. Returns the file if it must be synced afterwards. This blocks.
     pub(crate) fn trim(&self) -> io::Result<Option<Arc<AnyFile>>> {
         let mut surplus = lock(&self.surplus);
-        if let Surplus::Uncut(size) = *surplus {
+        if let UnusedSpace::Uncut(size) = *surplus {
             let (file, written) = (self.log.file()?, self.write_time()?);
             if file.size()? > size {
                 file.set_len(size)?;
             }
             // Only the file's owner may set the time. Otherwise the file keeps the time of the cut, which is later.
             drop(file.set_modified(written));
-            *surplus = Surplus::Cut(size);
+            *surplus = UnusedSpace::Cut(size);
             return Ok(Some(file));
         }
         Ok(None)
@@ -268,7 +268,7 @@ impl Segment {
     pub(crate) fn save_indexes(&self, all: bool) -> io::Result<()> {
         let surplus = lock(&self.surplus);
         let is_due = all || self.offsets().unsaved() >= ENTRIES_SAVED_TOGETHER;
-        if !is_due || matches!(*surplus, Surplus::Gone) {
+        if !is_due || matches!(*surplus, UnusedSpace::Gone) {
             return Ok(());
         }
         save(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
-use storage::compact::{CompactError, Pace, Rules};
+use storage::compact::{CompactError, Rules, ThrottleFn};
 use storage::disk::{Disk, Fault, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig};
@@ -60,7 +60,7 @@ fn written(mut log: Log, keys: u8, records: i64) -> Log {
 pub(crate) fn compact(log: &mut Log) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
-    compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| match log.swap_in(swap) {
+    compaction.run(dirty_range, NOW, RULES, ThrottleFn::free(), |swap| match log.swap_in(swap) {
         Ok(Some(_)) => ControlFlow::Continue(()),
         Ok(None) | Err(_) => ControlFlow::Break(()),
     })
@@ -233,7 +233,7 @@ fn an_interrupted_round_is_completed_by_the_next_one() {
         };
         let compaction = log.compaction(log.end_offset());
         let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
-        let ended = compaction.run(dirty_range, NOW, RULES, Pace::new(&pace), |swap| {
+        let ended = compaction.run(dirty_range, NOW, RULES, ThrottleFn::new(&pace), |swap| {
             let removal = log.swap_in(swap).expect("no fault");
             assert!(removal.is_some(), "no segment has changed");
             ControlFlow::Continue(())
@@ -281,7 +281,7 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
     log.truncate_to(Offset(5), |_| Ok(())).expect("no fault");
     let before = last_of_each(&log);
-    let result = compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| {
+    let result = compaction.run(dirty_range, NOW, RULES, ThrottleFn::free(), |swap| {
         assert!(log.swap_in(swap).expect("no fault").is_none());
         ControlFlow::Break(())
     });

@@ -8,7 +8,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
-use storage::compact::{Pace, Rules};
+use storage::compact::{Rules, ThrottleFn};
 use storage::disk::MemDisk;
 use storage::log::{LeaderAppend, Log, LogConfig};
 use storage::producer::Origin;
@@ -154,7 +154,7 @@ impl World {
         let compaction = self.log.compaction(self.last_stable());
         let dirty_range =
             compaction.dirty_range(self.cleaned, self.now, &POLICY).expect("no fault");
-        let cleaned = compaction.run(dirty_range, self.now, RULES, Pace::free(), |swap| {
+        let cleaned = compaction.run(dirty_range, self.now, RULES, ThrottleFn::free(), |swap| {
             assert!(self.log.swap_in(swap).expect("no fault").is_some(), "no segment has changed");
             ControlFlow::Continue(())
         });

@@ -20,7 +20,7 @@ use protocol::ids::{
 };
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::compact::schedule::Policy;
-use storage::compact::{Pace, Rules};
+use storage::compact::{Rules, ThrottleFn};
 use storage::dir::{
     ClusterId, DirectoryId, Folder, LastShutdown, LogDir, Owner, check_siblings, note_siblings,
 };
@@ -186,7 +186,7 @@ fn compact(log: &mut Log, to_end: bool) -> Files {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &policy).expect("no fault");
     let mut then = Files::new();
-    let ended = compaction.run(dirty_range, NOW, rules, Pace::free(), |swap| {
+    let ended = compaction.run(dirty_range, NOW, rules, ThrottleFn::free(), |swap| {
         if to_end {
             // Readers may still need the old files, so these stay for a while.
             drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));

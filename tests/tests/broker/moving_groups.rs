@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::admin::{ConfigChange, Resource};
 use client::producer::Record;
-use client::share::{Delivery, ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, Delivery, ShareConsumer, ShareOptions};
 use protocol::ids::TopicName;
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -70,10 +70,11 @@ impl Worker {
     }
 
     /// Gives these records this verdict, accepts the others, and leaves.
-    pub(crate) async fn leave(mut self, verdict: Verdict, offsets: &[i64]) {
+    pub(crate) async fn leave(mut self, verdict: AcknowledgeType, offsets: &[i64]) {
         for delivery in &self.held {
             let is_named = offsets.contains(&delivery.record.offset.get());
-            self.consumer.acknowledge(delivery, if is_named { verdict } else { Verdict::Accept });
+            self.consumer
+                .acknowledge(delivery, if is_named { verdict } else { AcknowledgeType::Accept });
         }
         self.consumer.close().await.expect("the verdicts are stored");
     }

@@ -2,7 +2,7 @@
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use sapwood_tests::fixtures::log_files::{FIRST, StoppedLog, overwrite, second_batch};
 use sapwood_tests::fixtures::streams_member::StreamsMember;
 use sapwood_tests::peers::KafkaTools;
@@ -106,7 +106,7 @@ async fn the_records_of_share_groups_and_streams_groups_are_decoded_as_by_kafkas
     let mut member =
         ShareConsumer::new(&client.cluster(), ShareOptions::in_group("workers"), vec![jobs]);
     let taken = member.poll(Duration::from_secs(60)).await.expect("records");
-    member.acknowledge(&taken[0], Verdict::Release);
+    member.acknowledge(&taken[0], AcknowledgeType::Release);
     member.close().await.expect("the member leaves");
     StreamsMember::join(broker.address(), "app", "jobs")
         .and_then(StreamsMember::leave)

@@ -1,4 +1,4 @@
-//! `/`: the state of the whole cluster, beginning with the verdict.
+//! `/`: the state of the whole cluster, beginning with the health report.
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};

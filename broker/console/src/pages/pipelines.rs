@@ -1,4 +1,4 @@
-//! The verdict about pipelines, from the rules of [`client::health`], as findings of the console.
+//! The health report about pipelines, from the rules of [`client::health`], as findings of the console.
 
 use client::health::{self, PipelineFacts, Problem, ProblemKind};
 use server::Broker;

@@ -18,9 +18,9 @@ use super::messages::{
 };
 use super::moves::PendingMoves;
 use super::records::Record;
-use super::share::ShareMemory;
+use super::share::ShareSoftState;
 use super::stored::Stored;
-use super::streams::StreamsMemory;
+use super::streams::StreamsSoftState;
 use super::timers::{Timer, Timers};
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
@@ -41,9 +41,9 @@ pub struct Coordinator {
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: the state of the streams groups that have members.
-    pub(super) streams: BTreeMap<GroupId, StreamsMemory>,
+    pub(super) streams: BTreeMap<GroupId, StreamsSoftState>,
     /// Soft: the state of the share groups that have members.
-    pub(super) shares: BTreeMap<GroupId, ShareMemory>,
+    pub(super) shares: BTreeMap<GroupId, ShareSoftState>,
     /// Soft: the groups whose footprints may have changed since the host last asked.
     pub(super) resized: BTreeSet<GroupId>,
     /// Soft: true after the first input, which loads the stored groups that have members into `live`.

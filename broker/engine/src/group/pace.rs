@@ -15,9 +15,9 @@ const WAIT_PER_MEMBER: Duration = Duration::from_millis(2);
 
 /// The time of a group's last assignment. It is soft state, so a new coordinator assigns at once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Pace(Option<Instant>);
+pub(super) struct AssignmentInterval(Option<Instant>);
 
-impl Pace {
+impl AssignmentInterval {
     /// Returns the time until a group with this number of members may compute its targets, or `None` if it may now. It never waits
     /// longer than `interval`.
     pub(super) fn wait(self, now: Instant, members: usize, interval: Duration) -> Option<Duration> {

@@ -47,9 +47,9 @@ pub use feature::{
     REMOTE_VERSION, SHARE_VERSION, UnknownFeature,
 };
 pub use image::{
-    Acls, Anomaly, BackupGeneration, Broker, Brokers, Census, ConfigValues, Configs, Credentials,
-    Entries, History, Image, Links, MissedMarker, Partition, ProducerIds, QuotaValues, Quotas,
-    Remote, Restored, Tokens, Topic, Topics, Trash, TrashState, TrashedTopic, Users,
+    Acls, Anomaly, BackupGeneration, Broker, Brokers, ConfigValues, Configs, Credentials, Entries,
+    History, Image, Links, MissedMarker, Partition, PartitionStateIndex, ProducerIds, QuotaValues,
+    Quotas, Remote, Restored, Tokens, Topic, Topics, Trash, TrashState, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};

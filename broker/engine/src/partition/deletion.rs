@@ -21,7 +21,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use storage::remote::RemoteLog;
 
 use super::retention::{
-    Circumstances, Facts, Offload, Reason, Standing, deletable, next_deletion, next_offload,
+    BrokerFacts, Facts, LogOrigin, Offload, Reason, deletable, next_deletion, next_offload,
     wanted_local_start,
 };
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
@@ -58,17 +58,17 @@ pub struct Offloaded {
 
 impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
-    pub fn deletable(&self, reason: Reason, broker: &Circumstances) -> Result<Offset, ErrorCode> {
+    pub fn deletable(&self, reason: Reason, broker: &BrokerFacts) -> Result<Offset, ErrorCode> {
         deletable(reason, &self.facts(broker), || self.segment_ages())
     }
 
     /// Returns a time before which retention has nothing to delete, unless the partition or its settings change. Blocks likewise.
-    pub fn next_deletion(&self, broker: &Circumstances) -> Option<TimestampMs> {
+    pub fn next_deletion(&self, broker: &BrokerFacts) -> Option<TimestampMs> {
         next_deletion(&self.facts(broker), || self.segment_ages())
     }
 
     /// Returns a time before which local retention has nothing to remove, likewise.
-    pub fn next_offload(&self, broker: &Circumstances) -> Option<TimestampMs> {
+    pub fn next_offload(&self, broker: &BrokerFacts) -> Option<TimestampMs> {
         broker.policy.local_retention?;
         next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
     }
@@ -79,15 +79,15 @@ impl<W: Waiter> Partition<W> {
         self.tier().map_or(local_start, |tier| tier.covered_from(local_start))
     }
 
-    fn facts(&self, broker: &Circumstances) -> Facts {
+    fn facts(&self, broker: &BrokerFacts) -> Facts {
         let offsets = self.offsets();
         let has_history = offsets.start < offsets.local_start;
         Facts {
             broker: *broker,
             standing: match self.leader() {
-                Ok(_) if self.is_linked() => Standing::Linked,
-                Ok(_) => Standing::Original,
-                Err(code) => Standing::Follower(code),
+                Ok(_) if self.is_linked() => LogOrigin::Linked,
+                Ok(_) => LogOrigin::Original,
+                Err(code) => LogOrigin::Follower(code),
             },
             is_damaged: self.log.suspect_from().is_some(),
             offsets,
@@ -101,7 +101,7 @@ impl<W: Waiter> Partition<W> {
     pub fn delete(
         &mut self,
         reason: Reason,
-        broker: &Circumstances,
+        broker: &BrokerFacts,
     ) -> Result<Range<Offset>, ErrorCode> {
         let allowed = self.deletable(reason, broker)?;
         let start = self.decided_start();
@@ -128,7 +128,7 @@ impl<W: Waiter> Partition<W> {
     pub fn offload(
         &mut self,
         reason: Offload,
-        broker: &Circumstances,
+        broker: &BrokerFacts,
         confirmed: Offset,
     ) -> Offloaded {
         let local_start = self.log.start_offset();
@@ -192,7 +192,7 @@ impl<W: Waiter> Partition<W> {
     /// Deletes the records that the original of this copy has deleted. Its log begins at `start`.
     pub(super) fn follow_start(&mut self, start: Offset) {
         if start > self.decided_start() {
-            let deleted = self.delete(Reason::Leader(start), &Circumstances::default());
+            let deleted = self.delete(Reason::Leader(start), &BrokerFacts::default());
             deleted.expect("only requests fail");
         }
     }
@@ -203,7 +203,7 @@ impl<W: Waiter> Partition<W> {
         start: Offset,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
     ) -> Result<Offset, TruncationError> {
-        let allowed = self.deletable(Reason::Leader(start), &Circumstances::default());
+        let allowed = self.deletable(Reason::Leader(start), &BrokerFacts::default());
         if allowed != Ok(self.log.end_offset()) {
             return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
         }
@@ -217,7 +217,7 @@ impl<W: Waiter> Partition<W> {
         Ok(restarted.map(|()| start)?)
     }
 
-    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](Circumstances::lacks_headroom).
+    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](BrokerFacts::lacks_headroom).
     ///
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would remain. A replica that is down
     /// counts as one with room, or a restart could cost records, unless no replica with room is in sync.

@@ -5,7 +5,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use protocol::replication::required_in_sync;
 
 use super::Offsets;
-use super::replicas::{Progress, Replicas, Silence};
+use super::replicas::{Progress, Replicas, UnreachableNodes};
 use crate::machine::Instant;
 
 /// A leadership as assigned by the controller.
@@ -151,7 +151,7 @@ impl Leader {
     }
 
     /// Returns whether records appended now with `acks=all` can be acknowledged without the silent replicas.
-    pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &Silence) -> bool {
+    pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &UnreachableNodes) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(silence);
         // Without a controller the silent replicas stay in the ISR, and every member of the ISR must have the records.
         let can_shrink =

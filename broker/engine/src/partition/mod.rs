@@ -65,10 +65,10 @@ pub use outline::{Interest, Outline};
 pub use pending::PendingRecords;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
-pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
-pub use retention::{Circumstances, LocalRetention, Offload, Policy, Reason};
+pub use replicas::{LeaderPosition, Progress, Replicas, UnreachableNodes};
+pub use retention::{BrokerFacts, LocalRetention, Offload, Policy, Reason};
 pub use tier::{Seek, Tier, Upload};
-pub use verification::{Comparison, UnverifiedReason, Verdict};
+pub use verification::{Comparison, UnverifiedReason, VerificationStep};
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
 /// The role of this broker for a partition.

@@ -39,7 +39,7 @@ mod tests {
 
     use super::*;
     use crate::partition::tests::led;
-    use crate::partition::{Circumstances, LocalRetention, Offload, Policy, Tier};
+    use crate::partition::{BrokerFacts, LocalRetention, Offload, Policy, Tier};
 
     #[test]
     fn local_retention_stays_due_while_it_waits_for_an_upload() {
@@ -47,8 +47,7 @@ mod tests {
             local_retention: Some(LocalRetention { ms: Some(100), bytes: None }),
             ..Policy::default()
         };
-        let at =
-            |ms| Circumstances { policy, date: Some(TimestampMs(ms)), ..Circumstances::default() };
+        let at = |ms| BrokerFacts { policy, date: Some(TimestampMs(ms)), ..BrokerFacts::default() };
         let mut partition = led(3);
         assert_eq!(partition.next_offload(&at(50)), Some(TimestampMs(100)));
         assert_eq!(

@@ -26,7 +26,7 @@ use storage::log::Appended;
 use storage::producer::Origin;
 
 use super::leader::PastLeadership;
-use super::{AppendError, Leader, Offsets, Partition, Silence, Waiter, Watch, deferred};
+use super::{AppendError, Leader, Offsets, Partition, UnreachableNodes, Waiter, Watch, deferred};
 
 /// The conditions of `acks=all`.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct AllReplicas<W> {
     /// The topic's `min.insync.replicas`.
     pub min_insync_replicas: i32,
     /// The nodes that are currently silent.
-    pub silence: Silence,
+    pub silence: UnreachableNodes,
     /// Woken when `Partition::outcome` may have a result.
     pub waiter: W,
 }
@@ -285,10 +285,10 @@ mod tests {
     #[test]
     fn records_that_need_silent_replicas_are_not_appended() {
         let leader = leader(4, 3);
-        let silent = |ids: &[i32], controllers| Silence {
+        let silent = |ids: &[i32], controllers| UnreachableNodes {
             replicas: ids.iter().copied().map(NodeId).collect(),
             controllers,
-            ..Silence::default()
+            ..UnreachableNodes::default()
         };
         assert!(leader.can_acknowledge(2, &silent(&[], true)), "the controllers are not needed");
         assert!(leader.can_acknowledge(2, &silent(&[3], false)), "3 leaves the ISR");

@@ -129,7 +129,7 @@ impl Replicas {
 
     /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that are not silent in the current
     /// ISR and in the proposed ISR, and returns the smaller count.
-    pub fn responsive_in_sync(&self, silence: &Silence) -> usize {
+    pub fn responsive_in_sync(&self, silence: &UnreachableNodes) -> usize {
         let stays = |id: &&NodeId| !self.is_silent(**id, silence);
         let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
         let decided = count(&self.in_sync);
@@ -137,7 +137,7 @@ impl Replicas {
     }
 
     /// Returns whether a follower has stopped fetching. After a change of leader, followers get some time to start.
-    fn is_silent(&self, id: NodeId, silence: &Silence) -> bool {
+    fn is_silent(&self, id: NodeId, silence: &UnreachableNodes) -> bool {
         let caught_up = self.followers.get(&id).map(|follower| follower.caught_up);
         silence.replicas.contains(&id) && caught_up.is_some_and(|at| at <= silence.began)
     }
@@ -356,7 +356,7 @@ impl Follower {
 
 /// The nodes that this broker has not heard from lately. Records that depend on them cannot be acknowledged soon.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Silence {
+pub struct UnreachableNodes {
     /// Brokers that have stopped fetching from this one.
     pub replicas: Vec<NodeId>,
     /// True if no controller responds. Silent replicas then stay in the ISR.

@@ -75,7 +75,7 @@ pub struct Policy {
 
 /// The facts that only the broker knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Circumstances {
+pub struct BrokerFacts {
     /// The topic's settings.
     pub policy: Policy,
     /// The time; `None` while the clock is not trusted.
@@ -90,7 +90,7 @@ pub struct Circumstances {
 
 /// The relation of a log to the original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum LogOrigin {
     /// It is the original: this broker leads, and takes records from producers.
     Original,
     /// This broker leads, but copies its records over a link.
@@ -102,8 +102,8 @@ pub(super) enum Standing {
 /// All facts that the rule needs, apart from the segments.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Facts {
-    pub(super) broker: Circumstances,
-    pub(super) standing: Standing,
+    pub(super) broker: BrokerFacts,
+    pub(super) standing: LogOrigin,
     /// True if the log is suspect, so that its sizes and timestamps may be wrong.
     pub(super) is_damaged: bool,
     pub(super) offsets: Offsets,
@@ -131,7 +131,7 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
     let Facts { broker, standing, is_damaged, is_unlisted, offsets, .. } = *facts;
-    let Circumstances { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
+    let BrokerFacts { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
     let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
     let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
     let keeping_young = |wanted: Offset| match policy.min_ms {
@@ -139,14 +139,14 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
         _ => Some(wanted),
     };
     let allowed = match (reason, standing) {
-        (Reason::Leader(_), Standing::Original) => None,
+        (Reason::Leader(_), LogOrigin::Original) => None,
         // A linked leader keeps the records that its followers lack, unless the whole log must start over.
-        (Reason::Leader(theirs), Standing::Linked) if theirs <= end => {
+        (Reason::Leader(theirs), LogOrigin::Linked) if theirs <= end => {
             Some(theirs.min(high_watermark))
         }
         (Reason::Leader(theirs), _) => return Ok(theirs.clamp(start, end)),
-        (_, Standing::Follower(code)) => return Err(code),
-        (_, Standing::Linked) => return Err(ErrorCode::PolicyViolation),
+        (_, LogOrigin::Follower(code)) => return Err(code),
+        (_, LogOrigin::Linked) => return Err(ErrorCode::PolicyViolation),
         _ if !policy.deletes => return Err(ErrorCode::PolicyViolation),
         (Reason::Request(wanted), _) if (Offset::ZERO..=high_watermark).contains(&wanted) => {
             Some(wanted)
@@ -180,7 +180,7 @@ pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
     let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
     let Offsets { local_start, high_watermark, .. } = offsets;
     let local_retention =
-        broker.policy.local_retention.filter(|_| !matches!(standing, Standing::Follower(_)));
+        broker.policy.local_retention.filter(|_| !matches!(standing, LogOrigin::Follower(_)));
     let wanted = local_retention.and_then(|local_retention| match reason {
         Offload::Before(wanted) => Some(wanted),
         Offload::Retention if is_damaged => None,
@@ -201,7 +201,7 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
     (facts, local_bytes): (&Facts, u64),
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
-    let is_leader = !matches!(facts.standing, Standing::Follower(_));
+    let is_leader = !matches!(facts.standing, LogOrigin::Follower(_));
     let local_retention = facts.broker.policy.local_retention.filter(|_| is_leader)?;
     let local_start = facts.offsets.local_start;
     if wanted_local_start(Offload::Retention, (facts, local_bytes), &segments) > local_start {
@@ -220,7 +220,7 @@ pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     let (policy, Offsets { start, end, .. }) = (facts.broker.policy, facts.offsets);
     let excess = facts.excess_bytes();
     let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess.is_some());
-    if facts.standing != Standing::Original || !is_limited || start == end {
+    if facts.standing != LogOrigin::Original || !is_limited || start == end {
         return None;
     }
     let oldest = segments().find(|it| it.end > start).filter(|_| !facts.is_unlisted);
@@ -291,13 +291,8 @@ mod tests {
         let date = Some(TimestampMs(200));
         let [last_stable, high_watermark, end] = [Offset(100); 3];
         Facts {
-            broker: Circumstances {
-                policy,
-                date,
-                lacks_headroom: true,
-                ..Circumstances::default()
-            },
-            standing: Standing::Original,
+            broker: BrokerFacts { policy, date, lacks_headroom: true, ..BrokerFacts::default() },
+            standing: LogOrigin::Original,
             is_unlisted: false,
             is_damaged: false,
             offsets: Offsets { last_stable, high_watermark, end, ..Offsets::default() },
@@ -316,8 +311,8 @@ mod tests {
     #[rustfmt::skip]
     const TABLE: &[Fact] = &[
         ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
-        ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
-        ("a link", |it| it.standing = Standing::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
+        ("a follower", |it| it.standing = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
+        ("a link", |it| it.standing = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
         ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
         ("unlisted remote segments", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
         ("a history", |it| it.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
@@ -354,8 +349,8 @@ mod tests {
     const OFFLOAD_TABLE: &[OffloadFact] = &[
         ("none", |_| {}, [70, 90]),
         ("no tiering", |it| it.broker.policy.local_retention = None, [0, 0]),
-        ("a follower", |it| it.standing = Standing::Follower(NOT_LEADER), [0, 0]),
-        ("a link", |it| it.standing = Standing::Linked, [70, 90]),
+        ("a follower", |it| it.standing = LogOrigin::Follower(NOT_LEADER), [0, 0]),
+        ("a link", |it| it.standing = LogOrigin::Linked, [70, 90]),
         ("damage", |it| it.is_damaged = true, [0, 90]),
         ("a clock in doubt", |it| it.broker.date = None, [50, 90]),
         ("a slow follower", |it| it.offsets.high_watermark = Offset(45), [45, 45]),
@@ -387,7 +382,7 @@ mod tests {
             assert!(most <= offsets.high_watermark.get(), "{facts:?}");
             assert!(budget.max(pressure) <= offsets.last_stable.get(), "{facts:?}");
             let is_barred =
-                facts.is_damaged || facts.is_unlisted || facts.standing != Standing::Original;
+                facts.is_damaged || facts.is_unlisted || facts.standing != LogOrigin::Original;
             assert!(most <= 0 || (!is_barred && broker.policy.deletes), "{facts:?}");
             assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
             let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);

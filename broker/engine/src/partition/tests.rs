@@ -255,7 +255,7 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     partition.become_leader(both, Instant::default());
     let now = TimestampMs(0);
     let produce = |partition: &mut Partition<Woken>, sequence| {
-        let (silence, waiter) = (Silence::default(), Woken::default());
+        let (silence, waiter) = (UnreachableNodes::default(), Woken::default());
         let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
         let origin = Origin::Client { verified: false };
         let produced = partition.produce(numbered(sequence), now, origin, Some(all));
@@ -363,7 +363,7 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(TimestampMs(0), None, Some(b"x"), &[]);
     let batch = batch.build(Offset::ZERO).expect("a batch");
-    let (silence, waiter) = (Silence::default(), Woken::default());
+    let (silence, waiter) = (UnreachableNodes::default(), Woken::default());
     let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
     let origin = Origin::Client { verified: false };
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));
@@ -388,7 +388,7 @@ pub(super) fn trim<W: Waiter>(
     before: i64,
 ) -> Result<Deletion, ErrorCode> {
     let policy = Policy { deletes: true, ..Policy::default() };
-    let broker = Circumstances { policy, ..Circumstances::default() };
+    let broker = BrokerFacts { policy, ..BrokerFacts::default() };
     partition.delete(Reason::Request(Offset(before)), &broker)?;
     partition.deletion(Offset(before))
 }

@@ -47,7 +47,7 @@ pub struct Comparison<'a> {
 
 /// The next step of an unverified replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum VerificationStep {
     /// Compare again later.
     Wait,
     /// End the verification: the replica is as good as any other.
@@ -60,16 +60,16 @@ pub enum Verdict {
 
 impl Comparison<'_> {
     /// Decides on the next step.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verification_step(&self) -> VerificationStep {
         let Self { unverified_reason, own, is_suspect, is_complete, peers, target, has_waited } =
             *self;
         let answers = || peers.iter().flatten();
         let is_start_suspect = own.end < own.start;
         if is_start_suspect && answers().map(|peer| peer.start).min() >= Some(own.start) {
-            return Verdict::Dismiss;
+            return VerificationStep::Dismiss;
         }
         if is_suspect && answers().any(|peer| peer.is_trusted) {
-            return Verdict::Recopy;
+            return VerificationStep::Recopy;
         }
         let has_caught_up = !is_suspect && target.is_some_and(|target| own.end >= target);
         let is_longest = answers().all(|peer| own.end >= peer.end && !is_start_suspect);
@@ -84,7 +84,7 @@ impl Comparison<'_> {
             // It must prove its progress to the leader anyway (KIP-903), unless that progress predates the damage.
             false => has_caught_up || unverified_reason != UnverifiedReason::Damage,
         };
-        if is_trusted { Verdict::Trust } else { Verdict::Wait }
+        if is_trusted { VerificationStep::Trust } else { VerificationStep::Wait }
     }
 }
 
@@ -121,7 +121,7 @@ impl<W: Waiter> Partition<W> {
 #[cfg(test)]
 mod tests {
     use super::UnverifiedReason::{Crash, Damage, Unsynced};
-    use super::Verdict::{Dismiss, Recopy, Trust, Wait};
+    use super::VerificationStep::{Dismiss, Recopy, Trust, Wait};
     use super::*;
 
     fn range(start: i64, end: i64, is_trusted: bool) -> IntactRange {
@@ -133,7 +133,7 @@ mod tests {
         let (own, without_head) = (range(0, 10, false), range(5, 0, false));
         let [same, longer, trusted, trimmed] =
             [own, range(0, 20, false), range(0, 20, true), range(5, 20, true)].map(Some);
-        for (unverified_reason, own, peers, has_waited, verdict) in [
+        for (unverified_reason, own, peers, has_waited, verification_step) in [
             (Crash, own, [None, None], false, Wait),
             (Crash, own, [None, None], true, Trust),
             (Crash, own, [same, None], false, Trust),
@@ -158,7 +158,7 @@ mod tests {
                 target,
                 has_waited,
             };
-            assert_eq!(known.verdict(), verdict, "{known:?}");
+            assert_eq!(known.verification_step(), verification_step, "{known:?}");
         }
     }
 }

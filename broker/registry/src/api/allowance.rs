@@ -2,7 +2,7 @@
 
 use schemas::Invalid;
 
-use super::checks::Verdict;
+use super::checks::CheckResult;
 
 /// The work that an answer may still spend on following references and on recognizing sources.
 ///
@@ -24,7 +24,7 @@ impl Allowance {
     /// The fixed cost of finding the name of a reference.
     pub(super) const NAME: usize = 128;
 
-    pub(super) fn spend(&mut self, cost: usize) -> Verdict<()> {
+    pub(super) fn spend(&mut self, cost: usize) -> CheckResult<()> {
         self.0 = self.0.checked_sub(cost).ok_or_else(|| {
             let why = "the request would visit too many schemas and references. Delete old \
                        versions, or use a compatibility level that is not transitive";

@@ -20,7 +20,7 @@ const SEARCHED_BYTES_MAX: usize = 8 << 20;
 const TEXT_OVERHEAD_BYTES: usize = 256;
 
 /// The result of a check.
-pub(super) type Verdict<T> = Result<T, Invalid>;
+pub(super) type CheckResult<T> = Result<T, Invalid>;
 
 /// Remembers the results of a request's checks by content, and limits their cost.
 ///
@@ -32,9 +32,9 @@ pub(crate) struct Checks {
     tickets: BTreeMap<Source, Ticket>,
     sources: Vec<Source>,
     /// The text of a source in each form that was asked for.
-    texts: BTreeMap<(Ticket, u8), Verdict<Arc<str>>>,
+    texts: BTreeMap<(Ticket, u8), CheckResult<Arc<str>>>,
     /// The reasons against each reader, writer and policy.
-    comparisons: BTreeMap<(Ticket, Ticket, Policy), Verdict<Vec<Incompatibility>>>,
+    comparisons: BTreeMap<(Ticket, Ticket, Policy), CheckResult<Vec<Incompatibility>>>,
     /// The schemas that were used last, the latest first. Parsed schemas are too large to keep all.
     recent: [Option<(Ticket, Arc<Schema>)>; 2],
     needed_bytes: usize,
@@ -103,7 +103,7 @@ impl Checks {
         }
     }
 
-    pub(super) fn admit(&mut self, source: Source, purpose: Purpose) -> Verdict<Ticket> {
+    pub(super) fn admit(&mut self, source: Source, purpose: Purpose) -> CheckResult<Ticket> {
         self.allowance(purpose).spend(Allowance::LOOKUP + source.bytes())?;
         Ok(*self.tickets.entry(source).or_insert_with_key(|source| {
             self.sources.push(source.clone());
@@ -117,7 +117,7 @@ impl Checks {
         ticket: Ticket,
         form: Form,
         purpose: Purpose,
-    ) -> Result<Verdict<Arc<str>>, Unchecked> {
+    ) -> Result<CheckResult<Arc<str>>, Unchecked> {
         let key = (ticket, form as u8);
         if let Some(known) = self.texts.get(&key) {
             return Ok(known.clone());
@@ -134,7 +134,7 @@ impl Checks {
         reader: Ticket,
         writer: Ticket,
         policy: Policy,
-    ) -> Result<Verdict<Vec<Incompatibility>>, Unchecked> {
+    ) -> Result<CheckResult<Vec<Incompatibility>>, Unchecked> {
         let key = (reader, writer, policy);
         if let Some(known) = self.comparisons.get(&key) {
             return Ok(known.clone());
@@ -152,7 +152,7 @@ impl Checks {
         if self.is_frozen { Err(Unchecked) } else { Ok(()) }
     }
 
-    fn parse(&mut self, ticket: Ticket, purpose: Purpose) -> Verdict<Arc<Schema>> {
+    fn parse(&mut self, ticket: Ticket, purpose: Purpose) -> CheckResult<Arc<Schema>> {
         let is_wanted = |it: &Option<(Ticket, _)>| it.as_ref().is_some_and(|it| it.0 == ticket);
         if !is_wanted(&self.recent[0]) {
             self.recent.swap(0, 1);
@@ -168,7 +168,7 @@ impl Checks {
         Ok(schema)
     }
 
-    fn pay(&mut self, ticket: Ticket, purpose: Purpose) -> Verdict<()> {
+    fn pay(&mut self, ticket: Ticket, purpose: Purpose) -> CheckResult<()> {
         let source = &self.sources[ticket.0];
         let cost = source.bytes() + TEXT_OVERHEAD_BYTES * (1 + source.imports.len());
         let budget = match purpose {

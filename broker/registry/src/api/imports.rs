@@ -6,7 +6,7 @@ use schemas::{Import, Invalid, Source};
 
 use super::allowance::Allowance;
 use super::call::{Call, Wanted};
-use super::checks::{Purpose, Ticket, Verdict};
+use super::checks::{CheckResult, Purpose, Ticket};
 use crate::catalog::{Catalog, Content, Reference, Version};
 
 /// The direct and indirect references of a schema, each after those that it refers to.
@@ -25,7 +25,7 @@ impl<'a> Imports<'a> {
         context: &str,
         content: &'a Content,
         allowance: &mut Allowance,
-    ) -> Verdict<Self> {
+    ) -> CheckResult<Self> {
         let mut imports = Self { catalog, names: BTreeSet::new(), found: Vec::new() };
         imports.follow(context, content, allowance)?;
         Ok(imports)
@@ -51,7 +51,7 @@ impl<'a> Imports<'a> {
         context: &str,
         content: &'a Content,
         allowance: &mut Allowance,
-    ) -> Verdict<()> {
+    ) -> CheckResult<()> {
         for reference in &content.references {
             allowance.spend(Allowance::NAME + reference.name.len())?;
             if !self.names.insert(&reference.name) {
@@ -75,7 +75,7 @@ pub(super) fn admit_stored(
     call: &mut Call<'_>,
     version: &Version,
     purpose: Purpose,
-) -> Verdict<Ticket> {
+) -> CheckResult<Ticket> {
     let allowance = call.checks.allowance(purpose);
     let imports = Imports::of(call.catalog, version.context(), &version.content, allowance)?;
     call.checks.admit(imports.source(&version.content, true), purpose)

@@ -10,8 +10,8 @@ use crate::record::Entry;
 
 /// Knows the records behind each slot.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Ledger {
-    receipts: ChunkedMap<Slot, Arc<Receipt>>,
+pub(super) struct RecordIndex {
+    receipts: ChunkedMap<Slot, Arc<RecordInfo>>,
     /// The slots that were emptied under only some of their keys. Compaction would fill them again.
     orphans: ChunkedMap<Slot, ()>,
     owners: ChunkedMap<Arc<str>, usize>,
@@ -19,14 +19,14 @@ pub(super) struct Ledger {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Receipt {
+struct RecordInfo {
     /// Each spelling of the slot's key whose last record has a value.
     keys: Vec<Bytes>,
     owner: Option<Arc<str>>,
     bytes: usize,
 }
 
-impl Ledger {
+impl RecordIndex {
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
@@ -60,7 +60,8 @@ impl Ledger {
             self.owners.insert(owner.clone(), self.bytes_of(owner) + bytes);
         }
         self.orphans.remove(&slot);
-        self.receipts.insert(slot, Arc::new(Receipt { keys, owner: entry.owner.clone(), bytes }));
+        self.receipts
+            .insert(slot, Arc::new(RecordInfo { keys, owner: entry.owner.clone(), bytes }));
     }
 
     /// Notes a record that has no effect on its filled slot, but must be deleted with it.
@@ -80,7 +81,8 @@ impl Ledger {
             self.orphans.remove(slot);
         } else {
             self.orphans.insert(slot.clone(), ());
-            self.receipts.insert(slot.clone(), Arc::new(Receipt { keys, ..Receipt::default() }));
+            self.receipts
+                .insert(slot.clone(), Arc::new(RecordInfo { keys, ..RecordInfo::default() }));
         }
     }
 

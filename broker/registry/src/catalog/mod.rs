@@ -29,7 +29,7 @@ pub(crate) use self::annotations::{Metadata, RuleSet};
 pub(crate) use self::content::{Content, Reference};
 pub(crate) use self::draft::Draft;
 pub(crate) use self::key::{Place, Slot};
-use self::ledger::Ledger;
+use self::ledger::RecordIndex;
 pub(crate) use self::parsed::Parsed;
 use self::placeholder::Placeholder;
 pub(crate) use self::settings::{Config, Level, Mode};
@@ -51,7 +51,7 @@ pub(crate) struct Catalog {
     /// The greatest id that each context has seen, even if it is deleted.
     greatest_ids: ChunkedMap<Arc<str>, i32>,
     placeholders: ChunkedMap<Arc<str>, Placeholder>,
-    ledger: Ledger,
+    ledger: RecordIndex,
     /// The greatest offset of an unreadable record.
     unreadable: Option<i64>,
     next_offset: i64,

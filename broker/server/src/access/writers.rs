@@ -1,4 +1,4 @@
-//! The writers of each topic, with the rhythm of their writes, so that the verdict notices when they stop.
+//! The writers of each topic, with the rhythm of their writes, so that the health report notices when they stop.
 //!
 //! The list of clients soon forgets those that have left, which are the ones that matter here. Clients invent their own names, so each
 //! writer is charged to its tenant. The rhythm of a topic as a whole does not depend on that.

@@ -1,4 +1,4 @@
-//! Authorization: a [`Gate`] checks a request before its handler runs.
+//! Authorization: a [`Authorization`] checks a request before its handler runs.
 //!
 //! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
 //! whether they exist or not. A response that lists resources is filtered to those that the client may see.
@@ -19,7 +19,7 @@ macro_rules! needs {
     (nothing) => {
         const NEEDS: &str = "";
 
-        fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
             Ok(())
         }
     };
@@ -35,9 +35,9 @@ macro_rules! needs {
             $(stringify!($each_operation), " on each ", stringify!($each_resource))?
         );
 
-        fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-            $(gate.permissions.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
-            $(gate.each(self, |request| &mut request.$list, |permissions, item| {
+        fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+            $(authorization.permissions.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
+            $(authorization.each(self, |request| &mut request.$list, |permissions, item| {
                 permissions.require(Operation::$each_operation, ResourceType::$each_resource, &(*item)$(.$key)?)
             });)?
             Ok(())
@@ -54,15 +54,15 @@ macro_rules! needs {
 pub(super) use needs;
 
 /// The authorization of one request.
-pub(super) struct Gate<'a, A: RequestBody> {
+pub(super) struct Authorization<'a, A: RequestBody> {
     pub(super) permissions: &'a Permissions,
     /// The version of the request.
     pub(super) version: i16,
-    pub(super) amendments: Amendments<A>,
+    pub(super) response_filter: ResponseFilter<A>,
 }
 
 /// The changes that authorization makes to the response of the handler.
-pub(super) struct Amendments<A: RequestBody> {
+pub(super) struct ResponseFilter<A: RequestBody> {
     pub(super) redaction: Option<Redaction<A::Response>>,
     /// The denied items, grouped by the reason for the denial. Each group is stored as a request that contains only those items.
     pub(super) denied: Vec<(Denial, A)>,
@@ -70,12 +70,12 @@ pub(super) struct Amendments<A: RequestBody> {
 
 type Redaction<R> = Box<dyn FnOnce(&mut R) + Send>;
 
-impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
+impl<'a, A: RequestBody + Default + 'static> Authorization<'a, A> {
     pub(super) fn new(permissions: &'a Permissions, version: i16) -> Self {
         Self {
             permissions,
             version,
-            amendments: Amendments { redaction: None, denied: Vec::new() },
+            response_filter: ResponseFilter { redaction: None, denied: Vec::new() },
         }
     }
 
@@ -86,7 +86,7 @@ impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
         list: fn(&mut A) -> &mut Vec<T>,
         mut check: impl FnMut(&Permissions, &T) -> Result<(), Denial>,
     ) {
-        let (items, denied) = (list(request), &mut self.amendments.denied);
+        let (items, denied) = (list(request), &mut self.response_filter.denied);
         let denial = std::cell::Cell::new(None);
         let is_denied = |item: &mut T| {
             denial.set(check(self.permissions, item).err());
@@ -110,7 +110,7 @@ impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
     ) {
         let permissions = self.permissions.clone();
         let earlier = self
-            .amendments
+            .response_filter
             .redaction
             .replace(Box::new(move |response| redact(&permissions, response)));
         assert!(earlier.is_none(), "a response is redacted once");

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use protocol::codec::RequestBody;
 use protocol::header::RequestHead;
 
-use super::access::Gate;
+use super::access::Authorization;
 use super::peer::ClientConnection;
 use super::shape::Rejection;
 use crate::Broker;
@@ -75,7 +75,7 @@ pub(super) trait Api:
     fn each_error(response: &Self::Response, count: &mut dyn FnMut(i16));
 
     /// Removes the items that the client may not access, or denies the whole request.
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial>;
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial>;
 
     /// Runs the ordered part of an authorized request: the work done on the connection's task, in order of arrival. It must not block.
     fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;

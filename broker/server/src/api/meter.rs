@@ -16,7 +16,7 @@ use crate::Broker;
 use crate::access::audit_writer;
 use crate::access::client_quotas::AppliedQuota;
 use crate::access::clients::Activity;
-use crate::logs::searches::Bill;
+use crate::logs::searches::QuotaCharge;
 use crate::peers::is_client_id_of_peer;
 use crate::scheduling::Tenant;
 use crate::scheduling::work_queue::WorkQueue;
@@ -51,7 +51,7 @@ impl QuotaOwner {
     }
 
     /// Returns the means to charge the jobs of a search to `request_percentage`.
-    pub(super) fn bill(&self) -> Option<Bill> {
+    pub(super) fn bill(&self) -> Option<QuotaCharge> {
         let meter = self.meter.clone()?;
         Some(Arc::new(move |took: Duration| meter.charge_duration(took)))
     }

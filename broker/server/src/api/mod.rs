@@ -50,7 +50,7 @@ mod prelude {
     pub(super) use protocol::acl::{Operation, ResourceType};
     pub(super) use protocol::{ErrorCode, StrBytes};
 
-    pub(super) use super::access::{Gate, needs};
+    pub(super) use super::access::{Authorization, needs};
     pub(super) use super::call::{Api, Call, Feature, SHARE_GROUPS, STREAMS_GROUPS, Stage};
     pub(super) use super::convert::{duration, millis, wire};
     pub(super) use super::shape::{Rejection, errors, shape, unique_partitions, with_outcome};

@@ -13,7 +13,7 @@ use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
-use super::access::{Amendments, Gate};
+use super::access::{Authorization, ResponseFilter};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse};
 use super::cluster::api_versions;
 use super::join_attempt::JoinAttempt;
@@ -209,14 +209,14 @@ fn process<A: Api>(
     });
     // A handler may deny something later, so the permissions are asked only for the response.
     let permissions = call.peer.is_sapwood.then(|| call.permissions.clone());
-    let (stage, amendments) = match admitted {
-        Ok(amendments) => (A::handle(call, request), Some(amendments)),
+    let (stage, response_filter) = match admitted {
+        Ok(response_filter) => (A::handle(call, request), Some(response_filter)),
         Err(rejection) => (request.refuse(&rejection), None),
     };
     Ok(stage.map(move |mut response| {
         workers.block_in_place_if(is_large, || {
-            if let Some(amendments) = amendments {
-                amend(amendments, version, &mut response);
+            if let Some(response_filter) = response_filter {
+                amend(response_filter, version, &mut response);
             }
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
@@ -234,20 +234,20 @@ fn authorize<A: Api>(
     request: &mut A,
     version: i16,
     permissions: &Permissions,
-) -> Result<Amendments<A>, Denial> {
-    let mut gate = Gate::new(permissions, version);
+) -> Result<ResponseFilter<A>, Denial> {
+    let mut authorization = Authorization::new(permissions, version);
     if !permissions.are_unchecked() {
-        request.authorize(&mut gate)?;
+        request.authorize(&mut authorization)?;
     }
-    Ok(gate.amendments)
+    Ok(authorization.response_filter)
 }
 
 /// Redacts the response, and adds the denied items.
-fn amend<A: Api>(amendments: Amendments<A>, version: i16, response: &mut A::Response) {
-    if let Some(redact) = amendments.redaction {
+fn amend<A: Api>(response_filter: ResponseFilter<A>, version: i16, response: &mut A::Response) {
+    if let Some(redact) = response_filter.redaction {
         redact(response);
     }
-    for (denial, items) in amendments.denied {
+    for (denial, items) in response_filter.denied {
         items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
     }
 }

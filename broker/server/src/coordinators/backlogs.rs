@@ -8,7 +8,7 @@ use std::time::Duration;
 use engine::group::{GroupState, ListedGroup};
 use engine::machine::SmallMap;
 use futures::future::BoxFuture;
-use protocol::extension::{Backlog, Pace};
+use protocol::extension::{Backlog, LagTrend};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 
 use super::positions::{self, Group, Position};
@@ -67,7 +67,7 @@ impl Broker {
     }
 
     fn report_loss(&self, backlog: &Backlog, records: i64) {
-        if backlog.pace() == Pace::Abandoned {
+        if backlog.pace() == LagTrend::Abandoned {
             return;
         }
         let Backlog { group, topic, .. } = backlog;
@@ -85,11 +85,11 @@ impl Broker {
 /// The memory of a coordinator.
 #[derive(Debug, Default)]
 pub(super) struct Backlogs {
-    groups: BTreeMap<String, GroupMemory>,
+    groups: BTreeMap<String, GroupHistory>,
 }
 
 #[derive(Debug, Default)]
-struct GroupMemory {
+struct GroupHistory {
     /// The time of its last sample.
     seen_at: i64,
     /// The time since which the lists of groups have lacked it.
@@ -101,15 +101,15 @@ struct GroupMemory {
     /// The time of the last sample that found a member, or a commit since the sample before.
     seen_active_at: Option<i64>,
     /// Boxed, because a node of the map has headroom for eleven topics, and most groups have one.
-    topics: BTreeMap<TopicName, Box<TopicMemory>>,
+    topics: BTreeMap<TopicName, Box<TopicHistory>>,
     /// The troubled backlogs of its last sample.
     troubled: Box<[Backlog]>,
 }
 
 #[derive(Debug, Default)]
-struct TopicMemory {
+struct TopicHistory {
     /// A B-tree would take twice the memory, for every committed offset.
-    partitions: SmallMap<PartitionIndex, PartitionMemory>,
+    partitions: SmallMap<PartitionIndex, PartitionHistory>,
     /// Recent times, each with the lag.
     lags: VecDeque<(i64, i64)>,
     deleted_unread: i64,
@@ -120,7 +120,7 @@ struct TopicMemory {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct PartitionMemory {
+struct PartitionHistory {
     /// The next offset, and the number of later records that are finished.
     progress: (Offset, i64),
     /// The first offset of the open transaction that holds back the next record.
@@ -188,7 +188,7 @@ impl Backlogs {
     }
 }
 
-impl GroupMemory {
+impl GroupHistory {
     fn note_activity(&mut self, group: &mut Group, now: i64) {
         // Without the time of a last progress, which a share group does not store, this coordinator counts from its first sample.
         let is_new_share = group.is_share() && self.topics.is_empty();
@@ -243,7 +243,7 @@ impl GroupMemory {
     }
 }
 
-impl PartitionMemory {
+impl PartitionHistory {
     /// Takes a sample of a position whose leader has answered. Returns the number of records that were deleted unread since the last one.
     fn update(
         &mut self,
@@ -276,7 +276,7 @@ impl PartitionMemory {
     }
 }
 
-impl TopicMemory {
+impl TopicHistory {
     /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of all partitions have answered, and
     /// the group has an offset or something to commit.
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
@@ -301,7 +301,7 @@ impl TopicMemory {
         for (at, start, lag, unread_range) in &known {
             let first =
                 unread_range.first.map(|first| first.timestamp.max(at.committed_at).min(now));
-            let unseen = PartitionMemory {
+            let unseen = PartitionHistory {
                 progress: (at.next(), at.finished),
                 blocker: at.blocker(),
                 waiting_since: first,

@@ -1,6 +1,6 @@
 //! The transaction coordinators' part in a backup, which is consistent only if no transaction commits while it is noted.
 //!
-//! A hold delays commits, which makes that likely. Only the comparison of two [`Reading`]s makes it safe.
+//! A hold delays commits, which makes that likely. Only the comparison of two [`QuiescentState`]s makes it safe.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -23,7 +23,7 @@ type Running = RunningCoordinator<txn::Coordinator>;
 /// The place where requests to commit wait during a hold.
 #[derive(Debug, Default)]
 pub(crate) struct CommitGate {
-    /// The deadline of each [`Closure`].
+    /// The deadline of each [`GateGuard`].
     deadlines: watch::Sender<Vec<Instant>>,
     /// True if there is any.
     is_closed: AtomicBool,
@@ -31,7 +31,7 @@ pub(crate) struct CommitGate {
 
 /// Keeps the gate closed until it is dropped, or until its deadline.
 #[derive(Debug)]
-struct Closure {
+struct GateGuard {
     gate: Arc<CommitGate>,
     until: Instant,
 }
@@ -40,13 +40,13 @@ struct Closure {
 #[derive(Debug)]
 pub(crate) struct CommitHold {
     transactions: Arc<Transactions>,
-    drained: Vec<(PartitionIndex, Reading)>,
-    _closure: Closure,
+    drained: Vec<(PartitionIndex, QuiescentState)>,
+    _closure: GateGuard,
 }
 
 /// The state of a coordinator in which no commit writes its markers.
 #[derive(Debug)]
-struct Reading {
+struct QuiescentState {
     /// The term. A broker may begin a second one in the same leader epoch.
     coordinator: Weak<Running>,
     epoch: LeaderEpoch,
@@ -68,10 +68,10 @@ impl CommitGate {
         drop(timeout_at(until, opened).await);
     }
 
-    fn close(self: &Arc<Self>) -> Closure {
+    fn close(self: &Arc<Self>) -> GateGuard {
         let until = Instant::now() + HOLD_MAX;
         self.change(|deadlines| deadlines.push(until));
-        Closure { gate: Arc::clone(self), until }
+        GateGuard { gate: Arc::clone(self), until }
     }
 
     fn change(&self, change: impl FnOnce(&mut Vec<Instant>)) {
@@ -82,7 +82,7 @@ impl CommitGate {
     }
 }
 
-impl Drop for Closure {
+impl Drop for GateGuard {
     fn drop(&mut self) {
         self.gate.change(|deadlines| {
             if let Some(at) = deadlines.iter().position(|it| *it == self.until) {
@@ -98,7 +98,7 @@ impl Broker {
         let closure = self.coordinators.commit_gate.close();
         let transactions = Arc::clone(&self.coordinators.transactions);
         let _ = timeout_at(closure.until, drain(&transactions)).await;
-        let read = |it: &Arc<Running>| Some((it.hosted.id.partition, Reading::of(it)?));
+        let read = |it: &Arc<Running>| Some((it.hosted.id.partition, QuiescentState::of(it)?));
         let drained = transactions.all().iter().filter_map(read).collect();
         CommitHold { transactions, drained, _closure: closure }
     }
@@ -107,8 +107,8 @@ impl Broker {
 impl CommitHold {
     /// Ends the delay. Returns the coordinators that have had no commit under way since it began.
     pub(crate) fn release(self) -> Vec<(PartitionIndex, LeaderEpoch)> {
-        let quiet = |(partition, first): &(PartitionIndex, Reading)| {
-            let second = Reading::of(&self.transactions.at(*partition)?)?;
+        let quiet = |(partition, first): &(PartitionIndex, QuiescentState)| {
+            let second = QuiescentState::of(&self.transactions.at(*partition)?)?;
             let is_same_term = first.coordinator.ptr_eq(&second.coordinator);
             (is_same_term && first.counts == second.counts).then_some((*partition, first.epoch))
         };
@@ -116,7 +116,7 @@ impl CommitHold {
     }
 }
 
-impl Reading {
+impl QuiescentState {
     /// Returns `None` if the coordinator is not loaded, or has a commit under way.
     fn of(coordinator: &Arc<Running>) -> Option<Self> {
         let counts = coordinator

@@ -25,13 +25,13 @@ const STEPS: usize = 8;
 #[derive(Debug, Default)]
 pub struct LagSampler {
     ticks_until_listing: usize,
-    active: Rotation,
-    resting: Rotation,
+    active: RoundRobin,
+    resting: RoundRobin,
 }
 
 /// Groups that take turns.
 #[derive(Debug, Default)]
-struct Rotation {
+struct RoundRobin {
     /// Sorted by id.
     groups: Vec<ListedGroup>,
     /// The group that had the last turn.
@@ -64,7 +64,7 @@ impl LagSampler {
     }
 }
 
-impl Rotation {
+impl RoundRobin {
     /// Describes the next groups until the budget is spent, but none of them twice.
     async fn take<F: Future<Output = Vec<Group>>>(
         &mut self,
@@ -101,18 +101,18 @@ mod tests {
     use super::*;
     use crate::coordinators::positions::Position;
 
-    fn rotation(count: usize) -> Rotation {
+    fn rotation(count: usize) -> RoundRobin {
         let listed = |number| ListedGroup {
             group: GroupId::new(&format!("{number:05}")),
             protocol_type: "".into(),
             state: "Empty",
             kind: "classic",
         };
-        Rotation { groups: (0..count).map(listed).collect(), ..Rotation::default() }
+        RoundRobin { groups: (0..count).map(listed).collect(), ..RoundRobin::default() }
     }
 
     /// Returns the groups of one tick, if each has offsets in this number of partitions.
-    fn tick(rotation: &mut Rotation, partitions: i32) -> Vec<GroupId> {
+    fn tick(rotation: &mut RoundRobin, partitions: i32) -> Vec<GroupId> {
         let topic = TopicName::new("logs").expect("a name");
         let position = |index| Position::new(topic.clone(), PartitionIndex(index), Offset::ZERO);
         let group = |listed: ListedGroup| Group {

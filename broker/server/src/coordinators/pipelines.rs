@@ -1,4 +1,4 @@
-//! The facts for the verdict about pipelines. `client::health` has the rules that judge them.
+//! The facts for the health report about pipelines. `client::health` has the rules that judge them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

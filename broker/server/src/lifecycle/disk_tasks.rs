@@ -13,7 +13,7 @@ use tracing::warn;
 use crate::Broker;
 use crate::logs::dirs::LogDirId;
 use crate::logs::dirs::TrashedCopy;
-use crate::logs::hosted::{Closure, HostedPartition};
+use crate::logs::hosted::{CloseState, HostedPartition};
 
 /// The number of logs that one batch creates in parallel, so that the file system merges their syncs.
 const PARALLEL_CREATIONS: usize = 8;
@@ -154,7 +154,7 @@ fn trash(
         let offset = |get: fn(&Offsets) -> Offset| {
             closed.as_ref().map_or(Offset::ZERO, |(offsets, _)| get(offsets))
         };
-        let is_complete = closed.is_some_and(|(_, closure)| closure != Closure::Incomplete);
+        let is_complete = closed.is_some_and(|(_, closure)| closure != CloseState::Incomplete);
         TrashedLog {
             partition: id.clone(),
             topic_id: task.topic_id,

@@ -20,7 +20,7 @@ use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{FairScheduler, MemoryPools, StoredState, Unpacking};
+use crate::scheduling::{DecompressionLimits, FairScheduler, MemoryPools, StoredState};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
@@ -97,7 +97,7 @@ impl Parts {
             shares: Shares::default(),
             links: sources,
             schemas: Schemas::default(),
-            records: RecordResources::new(&platform, Unpacking::new(budget)),
+            records: RecordResources::new(&platform, DecompressionLimits::new(budget)),
             metrics,
             platform,
         };

@@ -11,7 +11,7 @@ use tracing::info;
 
 use super::client_settings;
 use super::sources::LinkSource;
-use super::survey::Survey;
+use super::survey::SourceMetadata;
 use crate::Broker;
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
@@ -31,7 +31,7 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let cluster_id = probe(broker, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;
-    let survey = Box::pin(Survey::take(broker, &source)).await.map_err(invalid)?;
+    let survey = Box::pin(SourceMetadata::take(broker, &source)).await.map_err(invalid)?;
     let state = broker.image().links().state(&source.spec.name);
     let mut failed_preconditions = survey.failed_preconditions(broker, &source);
     // After the switch, this cluster decides who has access.

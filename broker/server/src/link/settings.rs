@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::security::SecurityCopier;
 use super::sources::LinkSource;
-use super::survey::Survey;
+use super::survey::SourceMetadata;
 use super::topics::{TopicCopier, running_copies};
 use super::{compare, stop_topic};
 use crate::Broker;
@@ -47,7 +47,7 @@ async fn round(
     let (link, mut problems) = (source.spec.name.as_str(), Vec::new());
     let state = || broker.image().links().state(link);
     let before = broker.image();
-    let survey = Survey::take(broker, source).await?;
+    let survey = SourceMetadata::take(broker, source).await?;
     // The link may have switched while the source was read.
     let is_current = before.links().topics_of(link).eq(broker.image().links().topics_of(link));
     if !state().is_copy() || !is_current {

@@ -20,7 +20,7 @@ const NOT_COPIED: &str = "Before the switch, wait until the link has copied them
 
 /// The metadata of a source.
 #[derive(Debug)]
-pub(super) struct Survey {
+pub(super) struct SourceMetadata {
     pub(super) view: Arc<ClusterView>,
     /// The topics that the link selects, sorted by name.
     pub(super) topics: Vec<SourceTopic>,
@@ -29,7 +29,7 @@ pub(super) struct Survey {
     pub(super) security: SourceSecurity,
 }
 
-impl Survey {
+impl SourceMetadata {
     /// Reads the source. The error says why that has failed.
     pub(super) async fn take(broker: &Broker, source: &LinkSource) -> Result<Self, String> {
         let view = source.cluster.refresh(TopicSelection::All).await;

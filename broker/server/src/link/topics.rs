@@ -14,7 +14,7 @@ use protocol::ids::{TopicId, TopicName};
 
 use super::sources::LinkSource;
 use super::stop_topic;
-use super::survey::Survey;
+use super::survey::SourceMetadata;
 use crate::Broker;
 
 /// The number of topics in one request to the source or to the controller.
@@ -52,7 +52,7 @@ impl TopicCopier {
         &mut self,
         broker: &Broker,
         source: &LinkSource,
-        survey: &Survey,
+        survey: &SourceMetadata,
     ) -> Result<Vec<String>, String> {
         let (previous, mut problems) = (std::mem::take(&mut self.copied), Vec::new());
         let before = broker.image();

@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::Partitions;
 use super::dirs::LogDirId;
-use super::hosted::{Closure, HostedPartition};
+use super::hosted::{CloseState, HostedPartition};
 
 /// The number of logs that are closed in parallel, so that the file system merges their syncs.
 const CLOSERS: usize = 16;
@@ -36,7 +36,7 @@ impl Partitions {
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
             all_closed &= hosted.unverified_reason().is_none()
-                && hosted.close_retired().is_some_and(|(_, closure)| closure == Closure::Clean);
+                && hosted.close_retired().is_some_and(|(_, closure)| closure == CloseState::Clean);
         }
         for log_dir in self.dirs.ids() {
             all_closed &= self.checkpoint(log_dir, true);

@@ -86,7 +86,7 @@ pub struct PartitionGuard<'a> {
 
 /// The state in which a retired partition has left its files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Closure {
+pub(crate) enum CloseState {
     /// They can be trusted without a recovery.
     Clean,
     /// The segments have all records, but there was no room for the other files.
@@ -326,14 +326,14 @@ impl HostedPartition {
     }
 
     /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and the state of its files.
-    pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, Closure)> {
+    pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, CloseState)> {
         let partition = self.monitor().lock(&self.partition, LockTimeout::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
         let closure = match partition.close() {
-            _ if partition.log().suspect_from().is_some() => Closure::Incomplete,
-            Ok(_) => Closure::Clean,
-            Err(_) if partition.log_mut().close_for_recovery().is_ok() => Closure::Recoverable,
-            Err(_) => Closure::Incomplete,
+            _ if partition.log().suspect_from().is_some() => CloseState::Incomplete,
+            Ok(_) => CloseState::Clean,
+            Err(_) if partition.log_mut().close_for_recovery().is_ok() => CloseState::Recoverable,
+            Err(_) => CloseState::Incomplete,
         };
         Some((partition.offsets(), closure))
     }

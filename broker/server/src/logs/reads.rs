@@ -18,7 +18,7 @@ use super::Partitions;
 use super::damage::repair::has_source;
 use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
-use super::remote::cache::{Arrival, Cache, NotRead};
+use super::remote::cache::{Cache, LoadCompletion, NotRead};
 use crate::scheduling::Tenant;
 
 /// The size up to which a batch is decompressed to copy some of its records.
@@ -131,7 +131,7 @@ pub(super) fn cache_for<'a>(
             .note_missing(&hosted.id, &format_args!("no remote segment has offset {}", plan.from));
     } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {
         // The listing is on its way. Otherwise the store is away, which empty responses would hide.
-        return Err(NotRead::Pending(Arrival::default()));
+        return Err(NotRead::Pending(LoadCompletion::default()));
     }
     Err(ErrorCode::KafkaStorageError.into())
 }

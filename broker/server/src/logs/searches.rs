@@ -33,11 +33,11 @@ pub(crate) struct Search<'a> {
     pub(crate) tenant: &'a Tenant,
     /// The queue for the work that blocks or decompresses.
     pub(crate) queue: &'a WorkQueue,
-    pub(crate) bill: Option<Bill>,
+    pub(crate) bill: Option<QuotaCharge>,
 }
 
 /// Charges the time of a job to the client that has caused it.
-pub(crate) type Bill = Arc<dyn Fn(Duration) + Send + Sync>;
+pub(crate) type QuotaCharge = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// The place at which a search continues.
 enum Place {

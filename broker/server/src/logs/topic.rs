@@ -13,14 +13,14 @@ use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 use protocol::system_topics::SystemTopic;
 use storage::log::LogConfig;
 
-use crate::scheduling::Unpacking;
+use crate::scheduling::DecompressionLimits;
 
 /// Returns the rules for validating and storing produced records.
 pub(crate) fn produce_rules(
     topic: &TopicConfig,
     produce_version: i16,
     now: TimestampMs,
-    unpacking: Unpacking,
+    unpacking: DecompressionLimits,
 ) -> Rules {
     let compression = stored_compression(topic);
     Rules {
@@ -197,7 +197,8 @@ mod tests {
             TopicConfig { compression_type: CompressionType::Uncompressed, ..plain.clone() };
         for topic in [plain, compacted, recompressed] {
             let error = |budget| {
-                let rules = produce_rules(&topic, 9, TimestampMs(0), Unpacking::new(budget));
+                let rules =
+                    produce_rules(&topic, 9, TimestampMs(0), DecompressionLimits::new(budget));
                 produced(batch.clone(), &rules).err().map(|rejected| rejected.code)
             };
             assert_eq!(error(32 << 20), Some(ErrorCode::MessageTooLarge));

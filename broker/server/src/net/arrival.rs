@@ -15,13 +15,13 @@ const LAG_MAX: Duration = Duration::from_secs(4);
 
 /// A request that has partly arrived.
 #[derive(Debug)]
-pub(super) struct Arrival {
+pub(super) struct PartialRequest {
     bytes_per_second: f64,
     /// The time until which it has kept its rate. This is never in the future, so a burst does not excuse a later trickle.
     on_time_until: Instant,
 }
 
-impl Arrival {
+impl PartialRequest {
     /// Starts the clock for a request of `len` bytes.
     pub(super) fn new(len: usize, now: Instant) -> Self {
         let rate = len as f64 / TRANSFER_TIME_MAX.as_secs_f64();

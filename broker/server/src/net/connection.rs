@@ -10,7 +10,7 @@
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
 //! - The tenant pays for the whole of a large request before it is read, for any request before it is decoded, and for a response until it
 //!   is sent ([`ConnectionMemory`]). Without headroom, the connection pauses, and no deadline runs meanwhile except that of a login.
-//! - A large request that arrives too slowly ([`Arrival`]) closes its connection if another tenant waits for headroom.
+//! - A large request that arrives too slowly ([`PartialRequest`]) closes its connection if another tenant waits for headroom.
 //! - A response that may be far larger than its request is kept only if the tenant has headroom for it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
 //! - A response that is unsent after [`CHECK_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
@@ -34,7 +34,7 @@ use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
 
-use super::arrival::{Arrival, BYTES_PER_SECOND_MIN};
+use super::arrival::{BYTES_PER_SECOND_MIN, PartialRequest};
 pub(crate) use super::closed::Closed;
 use super::connection_memory::{ALLOWANCE, ConnectionMemory, SMALL_ALLOWANCE};
 use super::in_flight::InFlight;
@@ -83,7 +83,7 @@ pub(crate) struct Connection<S> {
     /// The size of the receive buffer that the tenant has been granted.
     buffer_bytes: usize,
     /// The large request that is arriving, once its headroom is reserved.
-    arrival: Option<Arrival>,
+    arrival: Option<PartialRequest>,
     /// True while the next request has no headroom.
     is_paused: bool,
     /// A complete request that waits for headroom, and its cost.

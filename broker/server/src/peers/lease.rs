@@ -16,7 +16,7 @@ use arc_swap::ArcSwap;
 use config::BrokerConfig;
 use engine::machine::Instant;
 use engine::metadata::Partition;
-use engine::partition::{Lease, Silence};
+use engine::partition::{Lease, UnreachableNodes};
 use platform::Clock;
 use protocol::ids::NodeId;
 use raft::QUORUM_SILENCE_MAX;
@@ -203,12 +203,12 @@ impl LeaseTracker {
     }
 
     /// Returns the nodes that are silent. Records that depend on them cannot be acknowledged soon.
-    pub(crate) fn silence(&self) -> Silence {
+    pub(crate) fn silence(&self) -> UnreachableNodes {
         let now = self.clock.instant();
         let is_silent = |last: Instant| now >= last.after(self.silence_max);
         let contacts = self.contacts.load();
         let silent = contacts.fetches().filter(|(_, fetched_at)| is_silent(*fetched_at));
-        Silence {
+        UnreachableNodes {
             replicas: silent.map(|(id, _)| id).collect(),
             controllers: contacts.unanswered_since.is_some_and(is_silent),
             began: Instant(now.0.saturating_sub(self.silence_max)),

@@ -98,11 +98,11 @@ impl Hints {
         Some(Listener(self, key))
     }
 
-    fn note(&self, group: &str) -> Note<'_> {
+    fn note(&self, group: &str) -> HintGuard<'_> {
         let group = GroupHash::of(group);
         *self.noted.lock().entry(group).or_default() += 1;
         self.has_notes.notify_one();
-        Note(self, group)
+        HintGuard(self, group)
     }
 }
 
@@ -116,9 +116,9 @@ impl Drop for Listener<'_> {
 }
 
 /// Keeps a group in the hints that this broker sends, until it is dropped.
-struct Note<'a>(&'a Hints, GroupHash);
+struct HintGuard<'a>(&'a Hints, GroupHash);
 
-impl Drop for Note<'_> {
+impl Drop for HintGuard<'_> {
     fn drop(&mut self) {
         let mut noted = self.0.noted.lock();
         match noted.get_mut(&self.1) {
@@ -162,7 +162,7 @@ pub(super) struct BacklogWatcher<'a> {
     watch: LogWatch,
     /// The time at which the hints for the current backlog stop, unless a member fetches some of it.
     gives_up_at: Option<Instant>,
-    note: Option<Note<'a>>,
+    note: Option<HintGuard<'a>>,
 }
 
 impl<'a> BacklogWatcher<'a> {

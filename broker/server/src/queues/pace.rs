@@ -11,13 +11,13 @@ const TIMEOUT: Duration = Duration::from_millis(50);
 
 /// The pace of one member. An unknown member counts as slow.
 #[derive(Debug, Default)]
-pub(crate) struct Pace {
+pub(crate) struct ProcessingTime {
     /// The time and the size of the last delivery, until the member fetches again.
     delivered: Option<(Instant, i64)>,
     quick_records: i64,
 }
 
-impl Pace {
+impl ProcessingTime {
     /// Notes that the member gets records.
     pub(crate) fn note_delivery(&mut self, now: Instant, records: i64) {
         self.delivered = Some((now, records));

@@ -9,7 +9,7 @@ use platform::watch;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId};
 
-use super::pace::Pace;
+use super::pace::ProcessingTime;
 use super::partition::Attachment;
 use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::choices::MemoryCategory;
@@ -49,7 +49,7 @@ pub(crate) struct SessionState {
     epoch: i32,
     /// The number of fetches so far, which decides the partition that the next one reads first.
     pub(crate) fetches: usize,
-    pub(crate) pace: Pace,
+    pub(crate) pace: ProcessingTime,
     pub(crate) partitions: BTreeMap<Place, Subscription>,
     reservation: Reservation,
 }
@@ -142,7 +142,7 @@ impl Sessions {
             state: Mutex::new(SessionState {
                 epoch: 0,
                 fetches: 0,
-                pace: Pace::default(),
+                pace: ProcessingTime::default(),
                 partitions: BTreeMap::new(),
                 reservation,
             }),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use engine::controller::{Condition, RaiseLeaderEpochs, ReplicasLost};
 use engine::metadata::Image;
-use engine::partition::{Comparison, UnverifiedReason, Verdict};
+use engine::partition::{Comparison, UnverifiedReason, VerificationStep};
 use futures::future::join_all;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use protocol::log_end::IntactRange;
@@ -101,16 +101,16 @@ impl ReplicaVerifier {
         for hosted in replicas {
             let complete = complete_replicas(&image, hosted);
             match self.judge(hosted, &complete, answers) {
-                None | Some((Verdict::Wait, _)) => {}
-                Some((Verdict::Trust, false)) => self.set_unverified_reason(hosted, None),
-                Some((Verdict::Trust, true)) => {
+                None | Some((VerificationStep::Wait, _)) => {}
+                Some((VerificationStep::Trust, false)) => self.set_unverified_reason(hosted, None),
+                Some((VerificationStep::Trust, true)) => {
                     if !self.skip_schema_ids(hosted, &image).await {
                         continue;
                     }
                     error!(partition = %hosted.id, "no other replica is known to have the records that this one may lack; serving the rest");
                     self.clear_suspect(hosted, None).await;
                 }
-                Some((Verdict::Dismiss, _)) => {
+                Some((VerificationStep::Dismiss, _)) => {
                     let config = broker.partitions.resolve_topic(&image, &hosted.id.topic);
                     let unverified_reason = if config.write_caching {
                         UnverifiedReason::Unsynced
@@ -119,10 +119,10 @@ impl ReplicaVerifier {
                     };
                     self.clear_suspect(hosted, Some(unverified_reason)).await;
                 }
-                Some((Verdict::Recopy, _)) if complete.contains(&broker.node_id) => {
+                Some((VerificationStep::Recopy, _)) if complete.contains(&broker.node_id) => {
                     partitions.push(hosted.key());
                 }
-                Some((Verdict::Recopy, _)) => recopy(&broker, hosted).await,
+                Some((VerificationStep::Recopy, _)) => recopy(&broker, hosted).await,
             }
         }
         if !partitions.is_empty() {
@@ -138,7 +138,7 @@ impl ReplicaVerifier {
         hosted: &HostedPartition,
         complete: &[NodeId],
         answers: &Answers,
-    ) -> Option<(Verdict, bool)> {
+    ) -> Option<(VerificationStep, bool)> {
         let (unverified_reason, me) = (hosted.unverified_reason()?, self.broker.node_id);
         let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
@@ -162,12 +162,15 @@ impl ReplicaVerifier {
             target: open.target,
             has_waited: open.since.elapsed() >= self.broker.config().node.broker_session_timeout,
         };
-        let verdict = comparison.verdict();
+        let verification_step = comparison.verification_step();
         let may_lack_start = self.broker.partitions.dirs[hosted.log_dir()].are_starts_damaged();
-        if verdict == Verdict::Trust && comparison.is_complete && may_lack_start {
+        if verification_step == VerificationStep::Trust && comparison.is_complete && may_lack_start
+        {
             partition.restore_start(&peers);
         }
-        let is_late = verdict == Verdict::Wait && comparison.has_waited && open.target.is_none();
+        let is_late = verification_step == VerificationStep::Wait
+            && comparison.has_waited
+            && open.target.is_none();
         if is_late && !std::mem::replace(&mut open.is_logged, true) {
             warn!(
                 partition = %hosted.id, ?unverified_reason, ?complete,
@@ -175,7 +178,7 @@ impl ReplicaVerifier {
                  accept the loss with an unclean election"
             );
         }
-        Some((verdict, comparison.is_suspect))
+        Some((verification_step, comparison.is_suspect))
     }
 
     /// Makes the leader epoch of the registry's topic jump, because its lost records may have had schema ids. Returns false if the

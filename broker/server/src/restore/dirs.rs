@@ -15,12 +15,12 @@ use storage::dir::{
 use storage::disk::{AnyDisk, Disk};
 
 use super::RestoreError;
-use super::replica::{Site, Written};
+use super::replica::{SharedState, Written};
 use crate::lifecycle::metadata_dir::{self, is_same};
 
 /// Locked dirs whose content may be deleted.
 #[derive(Debug)]
-pub(super) struct Vacant {
+pub(super) struct ErasableDirs {
     disk: AnyDisk,
     node_id: NodeId,
     cluster_id: ClusterId,
@@ -30,7 +30,7 @@ pub(super) struct Vacant {
     pub(super) metadata_dir: PathBuf,
 }
 
-impl Vacant {
+impl ErasableDirs {
     /// Locks and checks the dirs. Returns `None` if the node already belongs to the new cluster.
     pub(super) fn lock(
         disk: AnyDisk,
@@ -104,7 +104,7 @@ impl Vacant {
 
 /// Writes the checkpoints and the metadata, with which the node may start.
 pub(super) fn finish(
-    site: &Site,
+    site: &SharedState,
     logs: &[Written],
     metadata_dir: &Path,
     image: Image,

@@ -40,10 +40,10 @@ use storage::files::{Budget, OpenFiles};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use self::dirs::Vacant;
+use self::dirs::ErasableDirs;
 pub use self::error::RestoreError;
 use self::layout::Layout;
-use self::replica::{Replica, Site, Writer, Written};
+use self::replica::{Replica, SharedState, Writer, Written};
 pub use self::source::{Depth, Source, Verified, list, superseding};
 use self::transfer::{Copied, Loss, Transfer};
 use crate::backups::retention_defaults;
@@ -221,10 +221,10 @@ impl Restore<'_> {
         }
     }
 
-    async fn lock(&self, announcement: BackupName) -> Result<Option<Vacant>, RestoreError> {
+    async fn lock(&self, announcement: BackupName) -> Result<Option<ErasableDirs>, RestoreError> {
         let (disk, cluster_id) = (self.disk.clone(), self.cluster_id()?);
         let config = Box::new(self.config.clone());
-        let lock = move || Vacant::lock(disk, &config, cluster_id, &announcement);
+        let lock = move || ErasableDirs::lock(disk, &config, cluster_id, &announcement);
         blocking(&self.platform.workers, lock).await
     }
 
@@ -251,18 +251,18 @@ impl Restore<'_> {
         Ok(layout)
     }
 
-    async fn begin(&self, vacant: Vacant) -> Result<Arc<Site>, RestoreError> {
+    async fn begin(&self, vacant: ErasableDirs) -> Result<Arc<SharedState>, RestoreError> {
         let random = self.platform.random.clone();
         let dirs = blocking(&self.platform.workers, move || vacant.begin(&random)).await?;
         let files = OpenFiles::new(self.disk.clone(), FILES);
         let (now, backup_time) = (self.platform.clock.wall(), self.request.backup.time);
-        Ok(Arc::new(Site { dirs, files, now, backup_time }))
+        Ok(Arc::new(SharedState { dirs, files, now, backup_time }))
     }
 
     async fn write_logs(
         &self,
         store: &dyn Store,
-        site: &Arc<Site>,
+        site: &Arc<SharedState>,
         (source, image): (&Source, &Image),
         layout: Layout,
         progress: &mut (dyn FnMut(Progress) + Send),
@@ -307,7 +307,7 @@ impl Restore<'_> {
 
 /// Returns the job that writes a coordinator's log. No offset in it exceeds the end of the restored records, so a group skips nothing.
 fn coordinator_job(
-    site: &Arc<Site>,
+    site: &Arc<SharedState>,
     replica: Replica,
     (backup, image): (&Backup, &Image),
     downloads: bool,

@@ -25,7 +25,7 @@ const COORDINATOR_BATCH_BYTES: usize = 64 << 10;
 
 /// The state that all writers share. The dirs stay locked while one of them runs.
 #[derive(Debug)]
-pub(super) struct Site {
+pub(super) struct SharedState {
     pub(super) dirs: Restoring,
     pub(super) files: OpenFiles,
     pub(super) now: TimestampMs,
@@ -64,7 +64,7 @@ pub(super) struct Writer {
 
 impl Writer {
     pub(super) fn create(
-        site: &Site,
+        site: &SharedState,
         replica: &Replica,
         start: Offset,
     ) -> Result<Self, RestoreError> {
@@ -86,7 +86,7 @@ impl Writer {
     /// Appends batches that continue the log.
     pub(super) fn append(
         &mut self,
-        site: &Site,
+        site: &SharedState,
         batches: &[RecordBatch],
     ) -> Result<(), RestoreError> {
         let bytes_max = APPEND_BYTES_MAX.min(self.replica.config.segment_bytes as usize);
@@ -106,7 +106,7 @@ impl Writer {
     /// Appends the records of a coordinator.
     pub(super) fn append_records(
         &mut self,
-        site: &Site,
+        site: &SharedState,
         records: &[CoordinatorRecord],
     ) -> Result<(), RestoreError> {
         let options = BatchOptions { leader_epoch: self.replica.epoch, ..BatchOptions::default() };
@@ -126,7 +126,11 @@ impl Writer {
     }
 
     /// Aborts the open transactions, and closes the log. Without any batch, it starts at `end`.
-    pub(super) fn finish(mut self, site: &Site, end: Offset) -> Result<Written, RestoreError> {
+    pub(super) fn finish(
+        mut self,
+        site: &SharedState,
+        end: Offset,
+    ) -> Result<Written, RestoreError> {
         if self.log.size_bytes() == 0 && self.log.end_offset() < end {
             let moved = self.log.truncate_fully_and_start_at(end, |_| Ok(()));
             moved.map_err(|error| self.failed(&error))?;
@@ -158,7 +162,7 @@ impl Writer {
         markers
     }
 
-    fn write(&mut self, site: &Site, records: Vec<u8>) -> Result<(), RestoreError> {
+    fn write(&mut self, site: &SharedState, records: Vec<u8>) -> Result<(), RestoreError> {
         if records.is_empty() {
             return Ok(());
         }
@@ -182,7 +186,7 @@ impl Writer {
 }
 
 /// Returns the directory in which a log is written. Another topic may have the name of a deleted one.
-fn path_of(site: &Site, replica: &Replica) -> PathBuf {
+fn path_of(site: &SharedState, replica: &Replica) -> PathBuf {
     let dir = &site.dirs.log_dirs()[replica.log_dir];
     match replica.deleted_at {
         None => dir.partition_path(&replica.id),
@@ -191,7 +195,7 @@ fn path_of(site: &Site, replica: &Replica) -> PathBuf {
 }
 
 fn move_to_trash(
-    site: &Site,
+    site: &SharedState,
     replica: &Replica,
     path: &Path,
     Range { start, end }: Range<Offset>,

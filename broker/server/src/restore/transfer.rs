@@ -12,7 +12,7 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
 use super::plan::{Chunk, Plan};
 use super::reader::Reader;
-use super::replica::{Replica, Site, Writer, Written};
+use super::replica::{Replica, SharedState, Writer, Written};
 use super::requests::{REQUESTS_MAX, get_all};
 use super::{RestoreError, in_parallel};
 use crate::logs::hosted::Key;
@@ -104,7 +104,7 @@ enum Advance {
 pub(super) struct Transfer<'a> {
     pub(super) store: &'a dyn Store,
     pub(super) workers: &'a Workers,
-    pub(super) site: &'a Arc<Site>,
+    pub(super) site: &'a Arc<SharedState>,
     pub(super) chunk_bytes: u64,
     pub(super) accepts_loss: bool,
 }
@@ -193,7 +193,7 @@ impl Step {
     /// Writes the batches in its chunks, except for those that damage takes. Blocks.
     fn perform(
         &self,
-        site: &Site,
+        site: &SharedState,
         cursor: Option<Box<Cursor>>,
         content: Vec<Bytes>,
         accepts_loss: bool,
@@ -222,7 +222,7 @@ impl Step {
 }
 
 impl Cursor {
-    fn new(site: &Site, task: &Task) -> Result<Self, RestoreError> {
+    fn new(site: &SharedState, task: &Task) -> Result<Self, RestoreError> {
         let offsets = task.plan.offsets.clone();
         let writer = task.replica.as_ref().map(|it| Writer::create(site, it, offsets.start));
         let writer = writer.transpose()?;
@@ -232,7 +232,7 @@ impl Cursor {
 
     fn copy(
         &mut self,
-        site: &Site,
+        site: &SharedState,
         task: &Task,
         chunk: &Chunk,
         bytes: Bytes,
@@ -248,7 +248,7 @@ impl Cursor {
         self.writer.as_mut().map_or(Ok(()), |writer| writer.append(site, &batches))
     }
 
-    fn finish(self, site: &Site, task: &Task) -> Result<Copied, RestoreError> {
+    fn finish(self, site: &SharedState, task: &Task) -> Result<Copied, RestoreError> {
         let Self { reader, writer, damage: mut gaps, .. } = self;
         if task.plan.skips_gaps || gaps.is_empty() {
             gaps.extend(task.planned_gaps());

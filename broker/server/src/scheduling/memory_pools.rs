@@ -57,7 +57,7 @@ pub struct MemoryPools {
     responses: AtomicUsize,
     oversize: Units,
     refusals: Arc<LimitRefusals>,
-    open: SharedMutex<BTreeMap<Tenant, Weak<Balance>>>,
+    open: SharedMutex<BTreeMap<Tenant, Weak<PoolState>>>,
     queue: SharedMutex<Queue>,
     /// False if the queue is empty, which spares its lock.
     has_waiters: AtomicBool,
@@ -67,10 +67,10 @@ pub struct MemoryPools {
 
 /// The memory pool of one tenant. Clones share it, and it is closed when the last clone and the last reservation are gone.
 #[derive(Clone, Debug)]
-pub struct MemoryPool(Arc<Balance>);
+pub struct MemoryPool(Arc<PoolState>);
 
 #[derive(Debug)]
-struct Balance {
+struct PoolState {
     memory_pools: Arc<MemoryPools>,
     tenant: Tenant,
     /// The total without stored state.
@@ -176,7 +176,7 @@ impl MemoryPools {
         if let Some(balance) = open.get(tenant).and_then(Weak::upgrade) {
             return MemoryPool(balance);
         }
-        let balance = Arc::new(Balance {
+        let balance = Arc::new(PoolState {
             memory_pools: Arc::clone(self),
             tenant: tenant.clone(),
             total: Subtotal::default(),
@@ -342,7 +342,7 @@ impl MemoryPool {
     }
 
     pub(super) fn change(&self, category: MemoryCategory, from: usize, to: usize) {
-        let Balance { memory_pools, total, kept, by_category, .. } = &*self.0;
+        let PoolState { memory_pools, total, kept, by_category, .. } = &*self.0;
         let by = to.wrapping_sub(from);
         by_category[category.index()].fetch_add(by, Relaxed);
         memory_pools.metrics.totals.held_bytes.of(category).add(by as i64);
@@ -378,7 +378,7 @@ impl Subtotal {
     }
 }
 
-impl Drop for Balance {
+impl Drop for PoolState {
     fn drop(&mut self) {
         let mut open = self.memory_pools.open.lock();
         // The tenant may have a new memory pool already.

@@ -21,5 +21,5 @@ pub(crate) use self::memory_pools::{
 pub(crate) use self::stored_state::{StoredReservation, StoredState};
 pub use self::tenant::{ANONYMOUS, Tenant};
 pub use self::tenant_limiter::{Permit, TenantLimiter, TenantPermit};
-pub(crate) use self::unpacking::Unpacking;
+pub(crate) use self::unpacking::DecompressionLimits;
 pub use self::work_queue::WorkQueue;

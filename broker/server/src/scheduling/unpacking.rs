@@ -14,11 +14,11 @@ const HELD_LEN_MAX: usize = 256 << 20;
 
 /// The limits for decompressing records.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Unpacking {
+pub(crate) struct DecompressionLimits {
     budget: usize,
 }
 
-impl Unpacking {
+impl DecompressionLimits {
     /// Returns the limits for this value of `client.memory.max.bytes`.
     pub(crate) fn new(budget: usize) -> Self {
         Self { budget }
@@ -47,7 +47,7 @@ mod tests {
     #[test]
     fn the_limits_follow_the_budget() {
         let limits = |budget| {
-            let unpacking = Unpacking::new(budget);
+            let unpacking = DecompressionLimits::new(budget);
             let held = unpacking.held_len_max();
             (unpacking.batch_len_max(), held, unpacking.jobs_max(held))
         };

@@ -93,7 +93,7 @@ choices! {
         Coordinators = "coordinators",
         /// The state of idempotent and transactional producers in partitions.
         Producers = "producers",
-        /// The entries of the client list and of the verdict.
+        /// The entries of the client list and of the health report.
         Activity = "activity",
         /// The schema registry's requests and responses, and the schemas that it parses for them.
         Schemas = "schemas",

@@ -360,7 +360,7 @@ observed! {
     GROUP_DELETED_UNREAD: Counter ["group", "topic"] = "sapwood_group_deleted_unread_records_total";
     /// The time since a group last had a member or committed an offset.
     GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
-    /// The problems that the verdict finds in pipelines, without its notices. The subject is a client, a topic or a group. It is empty for a
+    /// The problems that the health report finds in pipelines, without its notices. The subject is a client, a topic or a group. It is empty for a
     /// kind without problems, and `(others)` beyond the first ten. Only the live broker with the lowest id reports this metric.
     PIPELINE_PROBLEMS: Gauge ["kind", "subject"] = "sapwood_pipeline_problems";
 

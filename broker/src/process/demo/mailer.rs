@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::admin::{Admin, ConfigChange, Resource};
 use client::error::Error;
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 
 use super::stage::{Stage, topic};
 use super::{DEAD_LETTERS, EMAILS};
@@ -25,9 +25,9 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
     while stage.pause(Duration::ZERO).await {
         for email in consumer.poll(Duration::from_secs(1)).await? {
             if received.is_multiple_of(REJECT_EVERY) {
-                consumer.acknowledge(&email, Verdict::Reject);
+                consumer.acknowledge(&email, AcknowledgeType::Reject);
             } else {
-                consumer.acknowledge(&email, Verdict::Accept);
+                consumer.acknowledge(&email, AcknowledgeType::Accept);
             }
             received += 1;
         }

@@ -19,6 +19,7 @@ mod cluster;
 mod configs;
 mod doctor;
 mod group;
+mod health_report;
 mod link;
 pub(crate) mod placement;
 mod profile;
@@ -29,7 +30,6 @@ mod top;
 pub(crate) mod topic;
 mod txn;
 mod user;
-mod verdict;
 mod version;
 
 use std::io::Write;

@@ -44,7 +44,7 @@ struct Comparison<'a> {
     reader: &'a Types,
     writer: &'a Types,
     steps: &'a mut Steps,
-    verdicts: BTreeMap<(Id, Id), Verdict>,
+    verdicts: BTreeMap<(Id, Id), Compatibility>,
     /// The pairs that were found readable, in order. Each may assume the pairs around it.
     readable: Vec<(Id, Id)>,
     path: Vec<Segment>,
@@ -57,7 +57,7 @@ struct Comparison<'a> {
 
 /// The verdict on a pair of named types.
 #[derive(Clone, Copy)]
-enum Verdict {
+enum Compatibility {
     /// It also stands for a pair that is being compared, which ends the recursion.
     Readable,
     Unreadable,
@@ -121,12 +121,12 @@ impl<'a> Comparison<'a> {
         let has_name = new.name.short() == old.name.short() || new.aliases.contains(&old.name);
         match self.verdicts.get(&(reader, writer)) {
             _ if self.is_probing && !has_name => return Ok(false),
-            Some(Verdict::Readable) => return Ok(true),
-            Some(Verdict::Reported) => return Ok(false),
-            Some(Verdict::Unreadable) if self.is_probing => return Ok(false),
-            Some(Verdict::Unreadable) | None => {}
+            Some(Compatibility::Readable) => return Ok(true),
+            Some(Compatibility::Reported) => return Ok(false),
+            Some(Compatibility::Unreadable) if self.is_probing => return Ok(false),
+            Some(Compatibility::Unreadable) | None => {}
         }
-        self.verdicts.insert((reader, writer), Verdict::Readable);
+        self.verdicts.insert((reader, writer), Compatibility::Readable);
         let earlier = self.readable.len();
         let mut is_readable = has_name || self.refuse(&Fault::Name(&new.name, &old.name));
         is_readable &= self.bodies(new, old)?;
@@ -136,7 +136,8 @@ impl<'a> Comparison<'a> {
             for pair in self.readable.drain(earlier..) {
                 self.verdicts.remove(&pair);
             }
-            let verdict = if self.is_probing { Verdict::Unreadable } else { Verdict::Reported };
+            let verdict =
+                if self.is_probing { Compatibility::Unreadable } else { Compatibility::Reported };
             self.verdicts.insert((reader, writer), verdict);
         }
         Ok(is_readable)

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::consumer::Record;
-use client::share::{Delivery, Verdict};
+use client::share::{AcknowledgeType, Delivery};
 use parking_lot::Mutex;
 use protocol::ids::TopicPartition;
 use tokio::time::Instant;
@@ -29,8 +29,8 @@ struct Entry {
     is_accepted: bool,
 }
 
-fn is_final(verdict: Verdict) -> bool {
-    matches!(verdict, Verdict::Accept | Verdict::Reject)
+fn is_final(verdict: AcknowledgeType) -> bool {
+    matches!(verdict, AcknowledgeType::Accept | AcknowledgeType::Reject)
 }
 
 /// Checks the size of the responses that a poll has returned.
@@ -67,7 +67,7 @@ impl Ledger {
         }
     }
 
-    pub(in crate::sim) fn decide(&self, record: &Record, verdict: Verdict) {
+    pub(in crate::sim) fn decide(&self, record: &Record, verdict: AcknowledgeType) {
         if let Some(entry) = self
             .0
             .lock()
@@ -75,11 +75,16 @@ impl Ledger {
             .filter(|_| is_final(verdict))
         {
             entry.decided_at.get_or_insert_with(Instant::now);
-            entry.is_accepted |= verdict == Verdict::Accept;
+            entry.is_accepted |= verdict == AcknowledgeType::Accept;
         }
     }
 
-    pub(in crate::sim) fn confirm(&self, of: &TopicPartition, place: Place, verdict: Verdict) {
+    pub(in crate::sim) fn confirm(
+        &self,
+        of: &TopicPartition,
+        place: Place,
+        verdict: AcknowledgeType,
+    ) {
         if let Some(entry) =
             self.0.lock().get_mut(&(of.clone(), place)).filter(|_| is_final(verdict))
         {

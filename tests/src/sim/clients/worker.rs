@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use client::Error;
 use client::admin::{Admin, ConfigChange, NewTopic, Resource};
-use client::share::{Delivery, Outcome, ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, Delivery, Outcome, ShareConsumer, ShareOptions};
 use parking_lot::Mutex;
 use protocol::ids::TopicPartition;
 use rand::rngs::SmallRng;
@@ -64,13 +64,13 @@ pub(in crate::sim) async fn work(
             ShareConsumer::new(&world.cluster(id * 1_000 + life), options, vec![topic(EVENTS)]);
         let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Place>::new()));
         let (places, confirmations) = (Arc::clone(&held), ledger.clone());
-        consumer.listen(move |Outcome { partition, verdicts, result }| {
-            for (offsets, verdict) in verdicts.iter().filter(|_| result.is_ok()) {
+        consumer.listen(move |Outcome { partition, acknowledge_types, result }| {
+            for (offsets, acknowledge_type) in acknowledge_types.iter().filter(|_| result.is_ok()) {
                 for place in offsets
                     .clone()
                     .filter_map(|offset| places.lock().get(&(partition.clone(), offset)).copied())
                 {
-                    confirmations.confirm(partition, place, *verdict);
+                    confirmations.confirm(partition, place, *acknowledge_type);
                 }
             }
         });
@@ -109,19 +109,19 @@ async fn process(
     if polled.is_empty() {
         return;
     } else if rng.random_ratio(1, 10) {
-        polled.iter().for_each(|delivery| consumer.acknowledge(delivery, Verdict::Renew));
+        polled.iter().for_each(|delivery| consumer.acknowledge(delivery, AcknowledgeType::Renew));
         drop(consumer.commit().await);
     }
     sleep(Duration::from_millis(rng.random_range(0..100))).await;
     for delivery in polled {
-        let verdict = match rng.random_range(0..500) {
+        let acknowledge_type = match rng.random_range(0..500) {
             0 => continue,
-            1..20 => Verdict::Reject,
-            20..60 => Verdict::Release,
-            _ => Verdict::Accept,
+            1..20 => AcknowledgeType::Reject,
+            20..60 => AcknowledgeType::Release,
+            _ => AcknowledgeType::Accept,
         };
-        ledger.decide(&delivery.record, verdict);
-        consumer.acknowledge(delivery, verdict);
+        ledger.decide(&delivery.record, acknowledge_type);
+        consumer.acknowledge(delivery, acknowledge_type);
     }
     if rng.random_ratio(1, 3) {
         drop(consumer.commit().await);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use client::admin::{ConfigChange, NewTopic, Resource};
 use client::consumer::Peek;
-use client::share::{Delivery, ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, Delivery, ShareConsumer, ShareOptions};
 use engine::partition::Offsets;
 use protocol::extension::{FreeSpace, NewStart};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
@@ -266,7 +266,7 @@ impl<'a> Scene<'a> {
             for delivery in receive(&mut worker).await? {
                 let (offset, count) = (delivery.record.offset, delivery.count);
                 ensure!((offset, count) == (next, 1), "delivery {count} of {offset}, not {next}");
-                worker.acknowledge(&delivery, Verdict::Accept);
+                worker.acknowledge(&delivery, AcknowledgeType::Accept);
                 next = next.next();
             }
         }
@@ -298,7 +298,7 @@ impl<'a> Scene<'a> {
         let delivery = receive(&mut worker).await?.remove(0);
         self.offload_all().await?;
         self.stage.world.bucket.fail(StoreFault::Refuses, TIMEOUT);
-        worker.acknowledge(&delivery, Verdict::Reject);
+        worker.acknowledge(&delivery, AcknowledgeType::Reject);
         worker.poll(TIMEOUT + PROMPTLY).await?;
         // The letter must have the value of its record.
         let letter = [(Offset::ZERO, delivery.record.value)].into();

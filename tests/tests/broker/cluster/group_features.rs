@@ -1,7 +1,7 @@
 //! Raising and lowering `share.version` and `streams.version`.
 
 use client::admin::{FeatureChange, NewTopic, UpgradeType};
-use client::share::Verdict::Release;
+use client::share::AcknowledgeType::Release;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 use sapwood_tests::process::{Sapwood, run_sapwood};

@@ -15,13 +15,13 @@ async fn members_share_a_partition_and_each_verdict_has_its_effect() {
     let (mut ada, mut bob) = (queue.join("ada"), queue.join("bob"));
     assert_eq!((ada.take(4), bob.take(4)), (counted(0..4, 1), counted(4..8, 1)));
     assert_eq!(
-        bob.try_decide(3..5, Verdict::Accept),
+        bob.try_decide(3..5, AcknowledgeType::Accept),
         ErrorCode::InvalidRecordState,
         "offset 3 is not his"
     );
-    ada.decide(0..2, Verdict::Accept);
-    ada.decide(2..3, Verdict::Release);
-    ada.decide(3..4, Verdict::Reject);
+    ada.decide(0..2, AcknowledgeType::Accept);
+    ada.decide(2..3, AcknowledgeType::Release);
+    ada.decide(3..4, AcknowledgeType::Reject);
     assert_eq!(queue.progress().await, (Some(2), Some(7)));
     assert_eq!(bob.take(9), [(2, 2), (8, 1), (9, 1)]);
     let state = queue.describe().await;
@@ -91,7 +91,7 @@ async fn one_slow_record_does_not_stall_its_partition() {
         assert!(
             queue.describe().await.obstacles[0].contains("share.partition.max.record.locks=100")
         );
-        quick.decide(first..first + 99, Verdict::Accept);
+        quick.decide(first..first + 99, AcknowledgeType::Accept);
     }
     assert_eq!(queue.progress().await, (Some(0), Some(10)));
 }
@@ -108,7 +108,7 @@ async fn a_lock_expires_and_a_record_is_given_up_at_the_limit() {
     let asked_at = wait::now();
     assert_eq!((ada.take(1), bob.take(1)), (vec![(0, 1)], vec![(0, 2)]));
     assert!(asked_at.elapsed() >= Duration::from_secs(1));
-    assert_eq!(ada.try_decide(0..1, Verdict::Renew), ErrorCode::InvalidRecordState);
+    assert_eq!(ada.try_decide(0..1, AcknowledgeType::Renew), ErrorCode::InvalidRecordState);
     queue.await_count("abandoned_records", ",reason=\"delivery_limit\"", 1.0);
     queue.await_count("lock_timeouts", "", 2.0);
     ada.assert_idle();
@@ -124,9 +124,10 @@ async fn a_poison_record_costs_only_itself() {
     let (mut ada, mut accepted) = (queue.join("ada"), 0);
     while queue.progress().await.1 != Some(0) {
         let offsets = ada.take_offsets(500);
-        let verdict = if offsets.contains(&17) { Verdict::Release } else { Verdict::Accept };
-        accepted += if verdict == Verdict::Accept { offsets.len() } else { 0 };
-        offsets.into_iter().for_each(|offset| ada.decide(offset..offset + 1, verdict));
+        let acknowledge_type =
+            if offsets.contains(&17) { AcknowledgeType::Release } else { AcknowledgeType::Accept };
+        accepted += if acknowledge_type == AcknowledgeType::Accept { offsets.len() } else { 0 };
+        offsets.into_iter().for_each(|offset| ada.decide(offset..offset + 1, acknowledge_type));
     }
     assert_eq!(accepted, 39);
 }
@@ -165,10 +166,11 @@ async fn the_last_delivery_of_a_record_is_alone_in_its_response() {
             partitions.iter_mut().for_each(|it| it.acknowledgement_batches.clear());
             for result in results(&response) {
                 let index = result.partition_index as usize;
-                let verdict = if index == 0 { Verdict::Accept } else { Verdict::Release };
+                let acknowledge_type =
+                    if index == 0 { AcknowledgeType::Accept } else { AcknowledgeType::Release };
                 let ranges = result.acquired_records.iter();
                 partitions[index].acknowledgement_batches = ranges
-                    .map(|it| batch(it.first_offset..it.last_offset + 1, &[verdict as i8]))
+                    .map(|it| batch(it.first_offset..it.last_offset + 1, &[acknowledge_type as i8]))
                     .collect();
             }
         }
@@ -188,7 +190,7 @@ async fn only_committed_records_are_delivered_if_the_group_wants_that() {
     committed.commit_transaction().await.expect("it commits");
     aborted.abort_transaction().await.expect("it aborts");
     assert_eq!(ada.take_offsets(9), [1, 2]);
-    ada.decide(1..3, Verdict::Accept);
+    ada.decide(1..3, AcknowledgeType::Accept);
     ada.assert_idle();
     assert_eq!(queue.progress().await, (Some(5), Some(0)));
 }
@@ -201,7 +203,7 @@ async fn deleted_records_are_counted_and_skipped() {
     ada.take(2);
     queue.run("topic trim jobs --offset 20 --yes");
     assert_eq!(ada.take(3), counted(20..23, 1));
-    ada.decide(0..2, Verdict::Accept);
+    ada.decide(0..2, AcknowledgeType::Accept);
     queue.await_count("abandoned_records", ",reason=\"deleted\"", 18.0);
 }
 
@@ -221,7 +223,7 @@ async fn every_member_gets_work_and_every_record_is_accepted_once() {
         members.spawn(async move {
             loop {
                 for delivery in consumer.poll(LIMIT).await.expect("records") {
-                    consumer.acknowledge(&delivery, Verdict::Accept);
+                    consumer.acknowledge(&delivery, AcknowledgeType::Accept);
                     drop(sender.send((member, delivery.record.partition, delivery.record.offset)));
                 }
             }

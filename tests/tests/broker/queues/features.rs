@@ -23,13 +23,13 @@ async fn a_backoff_grows_while_other_records_flow() {
     ada.take(1);
     for (count, backoff) in (2..).zip([200, 400, 500, 500]) {
         let released_at = wait::now();
-        ada.decide(0..1, Verdict::Release);
+        ada.decide(0..1, AcknowledgeType::Release);
         // A member that reconnects does not start the backoff again, and does not cut it short.
         ada = queue.join("ada");
         assert_eq!(ada.take(1), [(0, count)]);
         assert!(released_at.elapsed() >= Duration::from_millis(backoff));
     }
-    ada.decide(0..1, Verdict::Release);
+    ada.decide(0..1, AcknowledgeType::Release);
     assert_eq!(
         header(&queue.dead_letters(1).await[0], "__dlq.errors.message"),
         "Offset delivery count exceeded the threshold."
@@ -40,7 +40,7 @@ async fn a_backoff_grows_while_other_records_flow() {
         .expect("it is valid");
     queue.write(2);
     assert_eq!(ada.take_offsets(1), [1]);
-    ada.decide(1..2, Verdict::Release);
+    ada.decide(1..2, AcknowledgeType::Release);
     assert_eq!((ada.take_offsets(9), queue.describe().await.waiting), (vec![2], 1));
 }
 
@@ -125,9 +125,9 @@ async fn a_stuck_key_blocks_only_itself_and_a_batch_is_not_sent_again_and_again(
         bytes +=
             results(&response).flat_map(|it| &it.records).map(bytes::Bytes::len).sum::<usize>();
         assert_eq!(acquired(&response), [(offset, 1)]);
-        bob.decide(offset..offset + 1, Verdict::Accept);
+        bob.decide(offset..offset + 1, AcknowledgeType::Accept);
     }
     assert!(bytes < 5 * 200 * 100, "{bytes}");
-    ada.decide(0..1, Verdict::Release);
+    ada.decide(0..1, AcknowledgeType::Release);
     assert_eq!((bob.take(9), queue.describe().await.blocked), (vec![(0, 2)], 1));
 }

@@ -26,7 +26,7 @@ fn reject(queue: &Queue, offsets: Range<i64>) -> Worker {
     let mut ada = queue.join("ada");
     for offset in offsets {
         assert_eq!(ada.take_offsets(1), [offset]);
-        ada.decide(offset..offset + 1, Verdict::Reject);
+        ada.decide(offset..offset + 1, AcknowledgeType::Reject);
     }
     ada
 }
@@ -61,7 +61,7 @@ async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
     ]);
     let mut ada = queue.join("ada");
     ada.take(2);
-    ada.decide(0..2, Verdict::Reject);
+    ada.decide(0..2, AcknowledgeType::Reject);
     await_obstacle(&queue, "topic dlq.jobs does not exist").await;
     assert_eq!(queue.progress().await, (Some(0), Some(2)));
     queue.broker.kill();
@@ -109,7 +109,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);
-    ada.decide(0..1, Verdict::Reject);
+    ada.decide(0..1, AcknowledgeType::Reject);
     let letter = queue.dead_letters(1).await.remove(0);
     assert_eq!(
         (letter.value, letter.headers.len()),
@@ -223,7 +223,7 @@ async fn a_connection_is_not_idle_while_its_member_holds_a_record() {
         idle.assert_idle();
         await_close(idle.client);
     }
-    ada.decide(0..1, Verdict::Accept);
+    ada.decide(0..1, AcknowledgeType::Accept);
     await_close(ada.client);
 }
 
@@ -239,7 +239,7 @@ async fn a_new_group_that_skips_records_says_so() {
     assert!(http::get(queue.http, "/events").expect("the page").body.contains(TRACE));
     queue.write(1);
     assert_eq!(ada.take_offsets(9), [3]);
-    ada.decide(3..4, Verdict::Accept);
+    ada.decide(3..4, AcknowledgeType::Accept);
     assert_eq!(queue.describe().await.obstacles, [""; 0]);
     assert_eq!(queue.broker.child().output().matches("skips earlier records").count(), 1);
 }

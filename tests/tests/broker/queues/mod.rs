@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::producer::Record;
-use client::share::Verdict;
+use client::share::AcknowledgeType;
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::fields::text;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::producer::Record;
-use client::share::{Delivery, ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, Delivery, ShareConsumer, ShareOptions};
 use protocol::ids::TopicName;
 use sapwood_tests::fixtures::cluster_console::plain;
 use sapwood_tests::fixtures::doctor::doctor;
@@ -59,8 +59,8 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     );
     prints("group config list workers --own", "share.key.order true");
     let (mut member, taken) = take_jobs(&client).await;
-    member.acknowledge(&taken[1], Verdict::Release);
-    member.acknowledge(&taken[2], Verdict::Reject);
+    member.acknowledge(&taken[1], AcknowledgeType::Release);
+    member.acknowledge(&taken[2], AcknowledgeType::Reject);
     member.commit().await.expect("the verdicts are stored");
 
     let reasons = [
@@ -181,7 +181,7 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     let (at, client) = (cluster.bootstrap(), TestClient::to(cluster.brokers[0].address()));
     run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
     let (mut member, taken) = take_jobs(&client).await;
-    taken[1..].iter().for_each(|job| member.acknowledge(job, Verdict::Reject));
+    taken[1..].iter().for_each(|job| member.acknowledge(job, AcknowledgeType::Reject));
     member.commit().await.expect("the verdicts are stored");
     let page = visitor.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
     assert!(page.contains("Replay dead letters"), "{page}");

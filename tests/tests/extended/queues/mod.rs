@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use client::share::Verdict;
+use client::share::AcknowledgeType;
 use protocol::ErrorCode;
 use protocol::fields::text;
 use protocol::ids::{Offset, TimestampMs, TopicName};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::offsets::Isolation;
 use client::producer::Record;
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{
     EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, Folder, LATEST, LATEST_TIERED, MAX_TIMESTAMP,
@@ -122,7 +122,7 @@ async fn a_share_group_gets_each_record_of_the_history_once() {
         for delivery in consumer.poll(Duration::from_secs(1)).await.expect("records") {
             assert_eq!((delivery.record.offset.get(), delivery.count), (next, 1));
             assert_eq!(delivery.record.value.as_deref(), Some(value_of(next).as_bytes()));
-            consumer.acknowledge(&delivery, Verdict::Accept);
+            consumer.acknowledge(&delivery, AcknowledgeType::Accept);
             next += 1;
         }
     }

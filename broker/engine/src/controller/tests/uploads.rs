@@ -22,7 +22,7 @@ use super::remote::{KEY, begin_epoch, epoch, submit, with_topic};
 use crate::controller::RemoteProposal;
 use crate::machine::Instant;
 use crate::partition::{
-    Circumstances, LeaderOffsets, Leadership, LocalRetention, Offload, Partition, Policy, Reason,
+    BrokerFacts, LeaderOffsets, Leadership, LocalRetention, Offload, Partition, Policy, Reason,
     Truncation,
 };
 
@@ -347,13 +347,13 @@ impl World {
     }
 }
 
-fn tiered() -> Circumstances {
+fn tiered() -> BrokerFacts {
     let policy = Policy {
         deletes: true,
         local_retention: Some(LocalRetention::default()),
         ..Policy::default()
     };
-    Circumstances { policy, ..Circumstances::default() }
+    BrokerFacts { policy, ..BrokerFacts::default() }
 }
 
 fn each(offsets: Range<Offset>) -> impl Iterator<Item = Offset> {

@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::share::ShareGroup;
 use crate::group::state::GroupState;
-use crate::group::streams::{StreamsGroup, StreamsMemory};
+use crate::group::streams::{StreamsGroup, StreamsSoftState};
 
 /// One group of a DeleteGroups request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ pub enum DescribedRoster {
     /// A share group.
     Share(Box<ShareGroup>),
     /// A streams group, with the offsets that its members have reported.
-    Streams(Box<StreamsGroup>, StreamsMemory),
+    Streams(Box<StreamsGroup>, StreamsSoftState),
     /// The group does not exist, or has another type.
     Other,
 }

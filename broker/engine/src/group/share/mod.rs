@@ -19,7 +19,7 @@ use protocol::messages::share::TopicPartitions;
 pub use self::heartbeat::{ShareHeartbeat, ShareHeartbeatReply};
 pub use self::partitions::{ShareAction, ShareAdmin, StateWork};
 use super::ids::MemberId;
-use super::pace::Pace;
+use super::pace::AssignmentInterval;
 use super::roster::{Entry, Kind, Roster};
 use crate::metadata::Image;
 
@@ -66,10 +66,10 @@ pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
 
 /// The soft state of a group with members.
 #[derive(Debug, Default)]
-pub(super) struct ShareMemory {
+pub(super) struct ShareSoftState {
     /// The metadata that the targets were computed from, if they are complete.
     settled: Option<Arc<Image>>,
-    pace: Pace,
+    pace: AssignmentInterval,
 }
 
 impl ShareGroup {

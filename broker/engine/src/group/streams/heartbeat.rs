@@ -10,7 +10,7 @@ use protocol::messages::streams::*;
 
 use super::memory::{Notes, TaskOffsets, reported_offsets};
 use super::response::{NO_ENDPOINTS, response};
-use super::{Layout, Roles, STABLE, Streams, StreamsGroup, StreamsMemory, UNREVOKED, WARMUP};
+use super::{Layout, Roles, STABLE, Streams, StreamsGroup, StreamsSoftState, UNREVOKED, WARMUP};
 use super::{assignment, assignor, lay_out, reconcile, roles, tasks, topics};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
@@ -169,7 +169,7 @@ impl Coordinator {
         caller: &Caller,
         notes: Notes,
         offsets: Option<TaskOffsets>,
-    ) -> &mut StreamsMemory {
+    ) -> &mut StreamsSoftState {
         let memory = self.streams.entry(caller.group.clone()).or_default();
         memory.notes = notes;
         if offsets.is_some() {
@@ -289,7 +289,7 @@ fn validate(
 /// Refuses tags and task offsets that are too many for the group.
 fn check_size(
     group: Option<&StreamsGroup>,
-    memory: Option<&StreamsMemory>,
+    memory: Option<&StreamsSoftState>,
     member: &MemberId,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<(), ApiError> {

@@ -7,12 +7,12 @@ use protocol::messages::streams::{StreamsGroupHeartbeatRequest, TaskOffset};
 
 use crate::group::ids::MemberId;
 use crate::group::overlay::put;
-use crate::group::pace::Pace;
+use crate::group::pace::AssignmentInterval;
 use crate::machine::Instant;
 
 /// The soft state of a group with members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StreamsMemory {
+pub struct StreamsSoftState {
     /// The changelog offsets that each member has restored, and their ends, sorted by task.
     pub offsets: BTreeMap<MemberId, TaskOffsets>,
     /// The number of those offsets and ends.
@@ -30,12 +30,12 @@ pub(super) struct Notes {
     pub(super) began: Option<Instant>,
     /// The member that has asked all to shut down.
     pub(super) shutdown_by: Option<MemberId>,
-    pub(super) pace: Pace,
+    pub(super) pace: AssignmentInterval,
     /// The endpoint epoch in the last response, unless a departure may have changed it.
     pub(super) endpoint_epoch: Option<i32>,
 }
 
-impl StreamsMemory {
+impl StreamsSoftState {
     /// Sets the offsets of a member, or removes them.
     pub(super) fn set_offsets(&mut self, member: &MemberId, offsets: Option<TaskOffsets>) {
         let count = |it: Option<&TaskOffsets>| it.map_or(0, |it| it[0].len() + it[1].len());

@@ -19,7 +19,7 @@ use protocol::coordinator::queues::*;
 use protocol::messages::streams::{Assignment, TaskIds, Topology};
 
 pub use self::heartbeat::{StreamsHeartbeat, StreamsHeartbeatReply, StreamsSettings};
-pub use self::memory::StreamsMemory;
+pub use self::memory::StreamsSoftState;
 pub use self::topics::{Layout, MISSING_INTERNAL_TOPICS, lay_out};
 use super::ids::MemberId;
 use super::roster::{Entry, HeldTask, Kind, Roster};

@@ -10,13 +10,13 @@ use crate::metadata::map::ChunkedMap;
 
 /// An index over all partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Census {
+pub struct PartitionStateIndex {
     anomalies: ChunkedMap<(Anomaly, TopicName, PartitionIndex), ()>,
     leaders: Counts<NodeId>,
     replicas: Counts<NodeId>,
 }
 
-impl Census {
+impl PartitionStateIndex {
     /// Returns the partitions with an anomaly, sorted by topic and index.
     pub fn with(&self, anomaly: Anomaly) -> impl Iterator<Item = (&TopicName, PartitionIndex)> {
         let found = self.anomalies.range(move |key| key.0.cmp(&anomaly));

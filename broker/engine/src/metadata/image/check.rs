@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Census, Image, Partition, Topic};
+use super::{Image, Partition, PartitionStateIndex, Topic};
 
 impl Image {
     /// Checks the invariants between the parts of an image. The error names the one that is violated.
@@ -27,7 +27,7 @@ impl Image {
     }
 
     fn check_indexes(&self) -> Result<(), String> {
-        let mut census = Census::default();
+        let mut census = PartitionStateIndex::default();
         for topic in self.topics.iter() {
             topic.numbered().for_each(|(index, it)| census.add(&topic.name, index, it));
         }

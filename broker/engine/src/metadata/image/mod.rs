@@ -39,7 +39,7 @@ use crate::machine::partition_for;
 
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
-pub use census::{Anomaly, Census};
+pub use census::{Anomaly, PartitionStateIndex};
 pub use configs::{ConfigValues, Configs};
 pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
-use super::census::{Anomaly, Census};
+use super::census::{Anomaly, PartitionStateIndex};
 use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
 use crate::metadata::map::{Change, ChunkedMap};
@@ -28,7 +28,7 @@ pub struct Topics {
     /// The topics with a dot in their names, by their names in metrics.
     dotted: ChunkedMap<(Arc<str>, TopicId), ()>,
     partitions: usize,
-    census: Census,
+    census: PartitionStateIndex,
 }
 
 impl Topics {
@@ -101,7 +101,7 @@ impl Topics {
     }
 
     /// Returns the index over all partitions.
-    pub fn census(&self) -> &Census {
+    pub fn census(&self) -> &PartitionStateIndex {
         &self.census
     }
 
@@ -180,7 +180,7 @@ impl Topics {
     }
 
     /// Returns a topic, and the census that must follow its changes.
-    fn topic_mut(&mut self, id: TopicId) -> (&mut Topic, &mut Census) {
+    fn topic_mut(&mut self, id: TopicId) -> (&mut Topic, &mut PartitionStateIndex) {
         let name = self.names.get(&id).expect("records refer to existing topics");
         let topic = self.by_name.get_mut(name.as_str()).expect("every topic id maps to a topic");
         (Arc::make_mut(topic), &mut self.census)

@@ -6,7 +6,7 @@ use storage::remote::{RemoteLog, RemoteSegment};
 use crate::machine::Instant;
 use crate::partition::tests::{Woken, led, trim};
 use crate::partition::{
-    Circumstances, Leadership, LocalRetention, Offload, Offloaded, Partition, Policy, Reason,
+    BrokerFacts, Leadership, LocalRetention, Offload, Offloaded, Partition, Policy, Reason,
 };
 
 /// The size of a batch in [`led`].
@@ -41,13 +41,13 @@ fn commit(partition: &mut Partition<Woken>) -> RemoteLog {
     log
 }
 
-fn tiered() -> Circumstances {
+fn tiered() -> BrokerFacts {
     let policy = Policy {
         deletes: true,
         local_retention: Some(LocalRetention::default()),
         ..Policy::default()
     };
-    Circumstances { policy, ..Circumstances::default() }
+    BrokerFacts { policy, ..BrokerFacts::default() }
 }
 
 /// Returns the new local start.

@@ -40,7 +40,7 @@ pub struct RecordFacts {
 
 /// The wishes of a member.
 #[derive(Clone, Debug)]
-pub struct Demand {
+pub struct AcquireRequest {
     /// The member.
     pub member: Arc<str>,
     /// The maximum number of records. It is strict in both acquire modes of KIP-1206, because librdkafka cannot choose one.
@@ -136,7 +136,7 @@ impl Window {
     /// Acquires records from the batches that were read at offset `from`.
     pub fn acquire(
         &mut self,
-        demand: &Demand,
+        demand: &AcquireRequest,
         (now, date): (Instant, Option<TimestampMs>),
         from: i64,
         batches: &[Batch],

@@ -6,7 +6,7 @@ use super::{ALL, RANGES_MAX, Slot, Window};
 
 /// The unfinished records of a window, by the reason why they are not delivered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Census {
+pub struct RecordCounts {
     /// The first unfinished record.
     pub start: i64,
     /// The number of its deliveries.
@@ -27,14 +27,14 @@ pub struct Census {
 
 impl Window {
     /// Counts the records.
-    pub fn census(&self) -> Census {
+    pub fn census(&self) -> RecordCounts {
         let (waiting, blocked) = self.waiting.as_ref().map_or((0, 0), |it| it.count());
-        let mut census = Census {
+        let mut census = RecordCounts {
             start: self.start,
             waiting,
             blocked,
             limit: self.limit(),
-            ..Census::default()
+            ..RecordCounts::default()
         };
         for (range, slot) in self.slots.within(ALL) {
             match slot {

@@ -27,8 +27,8 @@ use std::sync::Arc;
 
 use protocol::messages::share_state::StateBatch;
 
-pub use self::acquire::{Acquired, Batch, Demand, RecordFacts};
-pub use self::census::Census;
+pub use self::acquire::{AcquireRequest, Acquired, Batch, RecordFacts};
+pub use self::census::RecordCounts;
 pub use self::settings::QueueSettings;
 use self::waiting::Waiting;
 use super::ranges::{ALL, RangeMap};

@@ -56,7 +56,7 @@ impl Queue {
         };
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
         let acquired = self.window.acquire(
-            &Demand { member: member.into(), records, has_others: false },
+            &AcquireRequest { member: member.into(), records, has_others: false },
             (now, date),
             from,
             &batches,
@@ -119,7 +119,7 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     let settings =
         QueueSettings { has_key_order: true, waiting_max: 10, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = Demand { member: "a".into(), records: 5, has_others: false };
+    let demand = AcquireRequest { member: "a".into(), records: 5, has_others: false };
     let mut fetch = |shown: Range<i64>| {
         let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
         let offsets = 0..shown.end;
@@ -142,7 +142,7 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
 fn a_window_skips_compacted_records_but_not_omitted_ones() {
     let settings = QueueSettings { has_key_order: true, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = Demand { member: "a".into(), records: 10, has_others: false };
+    let demand = AcquireRequest { member: "a".into(), records: 10, has_others: false };
     let mut fetch = |records_from| {
         let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
         let records = Some((5..10).map(facts).collect());

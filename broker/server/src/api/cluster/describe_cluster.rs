@@ -18,11 +18,15 @@ impl Api for DescribeClusterRequest {
 
     shape!(error_code, error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         if self.endpoint_type == EndpointType::Controllers.code() {
-            gate.permissions.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
+            authorization.permissions.require(
+                Operation::Alter,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            )?;
         }
-        gate.redact(|permissions, response| {
+        authorization.redact(|permissions, response| {
             permissions.narrow(
                 &mut response.cluster_authorized_operations,
                 ResourceType::Cluster,

@@ -15,8 +15,8 @@ macro_rules! needs_on_each_resource {
             " on each Topic or Group, and on Cluster for other resources"
         );
 
-        fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-            gate.each(
+        fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+            authorization.each(
                 self,
                 |request| &mut request.resources,
                 |permissions, one| {

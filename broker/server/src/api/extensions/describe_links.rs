@@ -8,8 +8,8 @@ impl Handler for DescribeLinks {
     const BYTES_MAX: usize = 1 << 20;
     const NEEDS: &str = "DescribeConfigs or ClusterAction on Cluster";
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        may_describe_links(gate.permissions)
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        may_describe_links(authorization.permissions)
     }
 
     async fn handle(self, from: Sender) -> Result<Vec<LinkDescription>, ApiError> {

@@ -1,4 +1,4 @@
-//! DescribePipelines: returns this broker's facts for the verdict about pipelines.
+//! DescribePipelines: returns this broker's facts for the health report about pipelines.
 
 use super::prelude::*;
 

@@ -78,7 +78,7 @@ trait Handler: Extension {
     const IS_ORDERED: bool = true;
 
     /// Denies the whole request. The default is for a handler that checks the resources that it finds.
-    fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }
 
@@ -99,8 +99,8 @@ impl<E: Handler> Api for E {
         self.elements()
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        Handler::authorize(self, gate)
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        Handler::authorize(self, authorization)
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<Reply<E>> {

@@ -60,14 +60,18 @@ macro_rules! changes_links {
         const BYTES_MAX: usize = 1 << 20;
         const NEEDS: &str = "Alter on Cluster; AlterConfigs on Cluster";
 
-        fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-            gate.permissions.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
-            gate.permissions.require(
+        fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+            authorization.permissions.require(
+                Operation::Alter,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            )?;
+            authorization.permissions.require(
                 Operation::AlterConfigs,
                 ResourceType::Cluster,
                 CLUSTER_NAME,
             )?;
-            may_describe_links(gate.permissions)
+            may_describe_links(authorization.permissions)
         }
     };
 }

@@ -19,15 +19,15 @@ impl Api for DescribeGroupsRequest {
 
     shape!(unique groups => groups(group_id));
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.groups,
             |permissions, group| {
                 permissions.require(Operation::Describe, ResourceType::Group, group)
             },
         );
-        gate.redact(|permissions, response| {
+        authorization.redact(|permissions, response| {
             for group in &mut response.groups {
                 permissions.narrow(
                     &mut group.authorized_operations,

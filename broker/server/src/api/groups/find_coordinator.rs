@@ -45,11 +45,11 @@ impl Api for FindCoordinatorRequest {
         }
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let resource = match kind(gate.version, self.key_type) {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        let resource = match kind(authorization.version, self.key_type) {
             Some(CoordinatorKind::Transaction) => ResourceType::TransactionalId,
             Some(CoordinatorKind::Share) => {
-                return gate.permissions.require(
+                return authorization.permissions.require(
                     Operation::ClusterAction,
                     ResourceType::Cluster,
                     CLUSTER_NAME,
@@ -57,10 +57,10 @@ impl Api for FindCoordinatorRequest {
             }
             _ => ResourceType::Group,
         };
-        if gate.version < 4 {
-            return gate.permissions.require(Operation::Describe, resource, &self.key);
+        if authorization.version < 4 {
+            return authorization.permissions.require(Operation::Describe, resource, &self.key);
         }
-        gate.each(
+        authorization.each(
             self,
             |request| &mut request.coordinator_keys,
             |permissions, key| permissions.require(Operation::Describe, resource, key),

@@ -17,9 +17,13 @@ impl Api for ListGroupsRequest {
 
     shape!(error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        if !gate.permissions.may_see(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) {
-            gate.redact(|permissions, response| {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        if !authorization.permissions.may_see(
+            Operation::Describe,
+            ResourceType::Cluster,
+            CLUSTER_NAME,
+        ) {
+            authorization.redact(|permissions, response| {
                 response.groups.retain(|group| {
                     permissions.may_see(Operation::Describe, ResourceType::Group, &group.group_id)
                 });

@@ -25,9 +25,9 @@ impl Api for OffsetCommitRequest {
 
     shape!(topics(name, topic_id).partitions(partition_index) => topics.partitions(partition_index));
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+        authorization.each(
             self,
             |request| &mut request.topics,
             |permissions, topic| {

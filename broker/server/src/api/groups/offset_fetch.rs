@@ -64,25 +64,25 @@ impl Api for OffsetFetchRequest {
         }
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         let describe = |permissions: &Permissions, group: &str| {
             permissions.require(Operation::Describe, ResourceType::Group, group)
         };
-        if gate.version < 8 {
-            describe(gate.permissions, &self.group_id)?;
+        if authorization.version < 8 {
+            describe(authorization.permissions, &self.group_id)?;
             let lists_all = self.topics.is_none();
-            gate.redact(move |permissions, response| {
+            authorization.redact(move |permissions, response| {
                 redact_single(permissions, response, lists_all)
             });
             return Ok(());
         }
-        gate.each(
+        authorization.each(
             self,
             |request| &mut request.groups,
             |permissions, group| describe(permissions, &group.group_id),
         );
         let lists_all: Vec<bool> = self.groups.iter().map(|group| group.topics.is_none()).collect();
-        gate.redact(move |permissions, response| {
+        authorization.redact(move |permissions, response| {
             for (group, lists_all) in response.groups.iter_mut().zip(lists_all) {
                 redact_group(permissions, group, lists_all);
             }

@@ -1,6 +1,6 @@
 //! StreamsGroupDescribe (key 89): describes streams groups, with their topologies, members and tasks (KIP-1071).
 
-use engine::group::streams::{StreamsGroup, StreamsMemory, lay_out};
+use engine::group::streams::{StreamsGroup, StreamsSoftState, lay_out};
 use engine::group::{DescribeRoster, DescribedRoster};
 use engine::machine::ApiError;
 use engine::metadata::Image;
@@ -21,15 +21,15 @@ impl Api for StreamsGroupDescribeRequest {
 
     shape!(unique group_ids => groups(group_id), error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.group_ids,
             |permissions, group| {
                 permissions.require(Operation::Describe, ResourceType::Group, group)
             },
         );
-        gate.redact(|permissions, response| {
+        authorization.redact(|permissions, response| {
             response.groups.iter_mut().for_each(|group| redact(permissions, group))
         });
         Ok(())
@@ -91,7 +91,7 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
     }
 }
 
-fn described(group: &StreamsGroup, memory: &StreamsMemory, image: &Image) -> DescribedGroup {
+fn described(group: &StreamsGroup, memory: &StreamsSoftState, image: &Image) -> DescribedGroup {
     let members = group.members.iter().map(|(id, member)| {
         let ([task_offsets, task_end_offsets], member) =
             (memory.offsets.get(id).cloned().unwrap_or_default(), member.as_ref().clone());

@@ -30,11 +30,11 @@ impl Api for StreamsGroupHeartbeatRequest {
 
     shape!(error_code, error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
         let mut topics = self.topology.iter().flat_map(|topology| topology.topics());
         topics.try_for_each(|topic| {
-            gate.permissions.require(Operation::Describe, ResourceType::Topic, topic)
+            authorization.permissions.require(Operation::Describe, ResourceType::Topic, topic)
         })
     }
 

@@ -18,8 +18,8 @@ impl Api for OffsetForLeaderEpochRequest {
 
     shape!(unique topics(topic).partitions(partition) => topics.partitions(partition));
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.topics,
             |permissions, one| {

@@ -9,7 +9,7 @@ use protocol::batch::message_set::SMALL_LEN_MAX;
 use super::fetch_sessions::Sessions;
 use crate::Broker;
 use crate::scheduling::work_queue::WorkQueue;
-use crate::scheduling::{MemoryPool, Unpacking};
+use crate::scheduling::{DecompressionLimits, MemoryPool};
 
 /// The size of a response to a tenant without headroom. A larger first batch needs a permit.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
@@ -33,7 +33,7 @@ pub(crate) struct RecordResources {
 }
 
 impl RecordResources {
-    pub(crate) fn new(platform: &Platform, unpacking: Unpacking) -> Self {
+    pub(crate) fn new(platform: &Platform, unpacking: DecompressionLimits) -> Self {
         let large = unpacking.jobs_max(unpacking.held_len_max());
         // Small conversions get a quarter of the budget.
         let small = unpacking.jobs_max(4 * SMALL_LEN_MAX);
@@ -70,7 +70,7 @@ pub(crate) fn affordable_bytes(memory_pool: &MemoryPool) -> usize {
 
 impl Broker {
     /// Returns the limits for decompressing records, which follow the present budget.
-    pub(crate) fn unpacking(&self) -> Unpacking {
-        Unpacking::new(self.memory_pools.budget())
+    pub(crate) fn unpacking(&self) -> DecompressionLimits {
+        DecompressionLimits::new(self.memory_pools.budget())
     }
 }

@@ -19,13 +19,15 @@ impl Api for CreateDelegationTokenRequest {
 
     shape!(error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let requester = gate.permissions.principal().unwrap_or_default();
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        let requester = authorization.permissions.principal().unwrap_or_default();
         match owner(self).filter(|owner| owner != requester) {
-            Some(owner) => {
-                gate.permissions.require(Operation::CreateTokens, ResourceType::User, &owner)
-            }
-            None => gate.permissions.record(
+            Some(owner) => authorization.permissions.require(
+                Operation::CreateTokens,
+                ResourceType::User,
+                &owner,
+            ),
+            None => authorization.permissions.record(
                 Operation::CreateTokens,
                 ResourceType::User,
                 requester,

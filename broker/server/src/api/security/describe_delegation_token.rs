@@ -22,7 +22,7 @@ impl Api for DescribeDelegationTokenRequest {
     shape!(error_code);
 
     /// The handler lists only the tokens that the client may see.
-    fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }
 

@@ -17,8 +17,8 @@ impl Api for ShareAcknowledgeRequest {
 
     shape!(error_code, error_message; also responses.partitions.error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        exchange::authorize(gate.permissions, self.group_id.as_ref())
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        exchange::authorize(authorization.permissions, self.group_id.as_ref())
     }
 
     fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareAcknowledgeResponse> {

@@ -22,15 +22,15 @@ impl Api for ShareGroupDescribeRequest {
 
     shape!(unique group_ids => groups(group_id), error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.group_ids,
             |permissions, group| {
                 permissions.require(Operation::Describe, ResourceType::Group, group)
             },
         );
-        gate.redact(|permissions, response| {
+        authorization.redact(|permissions, response| {
             response.groups.iter_mut().for_each(|group| redact(permissions, group))
         });
         Ok(())

@@ -40,8 +40,8 @@ impl Api for DescribeShareGroupOffsetsRequest {
 
     shape!(unique groups(group_id) => groups, error_message; also groups.topics.partitions.error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.groups,
             |permissions, group| {

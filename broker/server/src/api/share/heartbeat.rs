@@ -29,11 +29,11 @@ impl Api for ShareGroupHeartbeatRequest {
 
     shape!(error_code, error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.permissions.require(Operation::Read, ResourceType::Group, &self.group_id)?;
         let mut topics = self.subscribed_topic_names.iter().flatten();
         topics.try_for_each(|topic| {
-            gate.permissions.require(Operation::Describe, ResourceType::Topic, topic)
+            authorization.permissions.require(Operation::Describe, ResourceType::Topic, topic)
         })
     }
 

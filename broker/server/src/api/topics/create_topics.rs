@@ -39,8 +39,8 @@ impl Api for CreateTopicsRequest {
 
     shape!(topics(name) => topics, error_message);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.topics,
             |permissions, topic| {
@@ -52,8 +52,8 @@ impl Api for CreateTopicsRequest {
                 )
             },
         );
-        if gate.version >= CONFIGS_SINCE {
-            gate.redact(|permissions, response| {
+        if authorization.version >= CONFIGS_SINCE {
+            authorization.redact(|permissions, response| {
                 response.topics.iter_mut().for_each(|topic| redact(permissions, topic))
             });
         }

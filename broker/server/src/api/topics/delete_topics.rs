@@ -38,7 +38,7 @@ impl Api for DeleteTopicsRequest {
         }
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         let check = |permissions: &Permissions, name: &str| {
             permissions.require_or_cluster(
                 Operation::Delete,
@@ -47,12 +47,12 @@ impl Api for DeleteTopicsRequest {
                 Operation::Delete,
             )
         };
-        gate.each(
+        authorization.each(
             self,
             |request| &mut request.topic_names,
             |permissions, name| check(permissions, name),
         );
-        gate.each(
+        authorization.each(
             self,
             |request| &mut request.topics,
             |permissions, topic| {

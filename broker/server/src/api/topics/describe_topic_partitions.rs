@@ -20,9 +20,9 @@ impl Api for DescribeTopicPartitionsRequest {
 
     shape!(topics(name) => topics; also topics.partitions.error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         let lists_all = self.topics.is_empty();
-        gate.each(
+        authorization.each(
             self,
             |request| &mut request.topics,
             |permissions, topic| {
@@ -31,7 +31,7 @@ impl Api for DescribeTopicPartitionsRequest {
         );
         // The handler would interpret an empty list as all topics.
         let are_all_denied = !lists_all && self.topics.is_empty();
-        gate.redact(move |permissions, response| {
+        authorization.redact(move |permissions, response| {
             if are_all_denied {
                 (response.topics, response.next_cursor) = (Vec::new(), None);
             }

@@ -63,14 +63,14 @@ impl Api for MetadataRequest {
         }
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        if has_early_ids(self, gate.version) {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        if has_early_ids(self, authorization.version) {
             // The handler refuses the whole request.
             return Ok(());
         }
-        let lists_all = named(self, gate.version).is_none();
+        let lists_all = named(self, authorization.version).is_none();
         if !lists_all {
-            gate.each(
+            authorization.each(
                 self,
                 |request| request.topics.get_or_insert_default(),
                 |permissions, topic| {
@@ -83,8 +83,8 @@ impl Api for MetadataRequest {
             );
         }
         // In version 0, the handler would interpret an empty list as all topics.
-        let are_all_denied = !lists_all && named(self, gate.version).is_none();
-        gate.redact(move |permissions, response| {
+        let are_all_denied = !lists_all && named(self, authorization.version).is_none();
+        authorization.redact(move |permissions, response| {
             let may_see =
                 |topic: &str| permissions.may_see(Operation::Describe, ResourceType::Topic, topic);
             response
@@ -151,7 +151,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
     let activity = call.peer.activity();
     Stage::running(async move {
         let refused = broker.auto_create(missing).await;
-        // The response has only an error code, so the verdict has to tell the cause.
+        // The response has only an error code, so the health report has to tell the cause.
         if let Some(activity) = activity {
             let now = broker.platform.clock.instant();
             for (topic, error) in refused.iter().take(NAMED_MAX) {
@@ -178,7 +178,7 @@ fn wants_creation(request: &MetadataRequest, version: i16) -> bool {
     version < 4 || request.allow_auto_topic_creation
 }
 
-/// Records the missing topics for the verdict, because a producer sends no records until it knows a leader. A tool that only looks for a
+/// Records the missing topics for the health report, because a producer sends no records until it knows a leader. A tool that only looks for a
 /// topic has neither written it nor `wants_creation`.
 fn note_missing(
     broker: &Broker,

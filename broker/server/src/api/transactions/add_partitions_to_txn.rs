@@ -52,9 +52,9 @@ impl Api for AddPartitionsToTxnRequest {
     }
 
     /// All partitions are added to the transaction, or none.
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let permissions = gate.permissions;
-        if gate.version >= INTER_BROKER_SINCE {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        let permissions = authorization.permissions;
+        if authorization.version >= INTER_BROKER_SINCE {
             return permissions.require(
                 Operation::ClusterAction,
                 ResourceType::Cluster,
@@ -74,7 +74,7 @@ impl Api for AddPartitionsToTxnRequest {
             .collect();
         if denials.iter().any(Option::is_some) {
             let mut denials = denials.into_iter();
-            gate.each(
+            authorization.each(
                 self,
                 |request| &mut request.v3_and_below_topics,
                 |_, _| Err(denials.next().flatten().unwrap_or(Denial::NotAttempted)),

@@ -17,15 +17,15 @@ impl Api for DescribeTransactionsRequest {
 
     shape!(unique transactional_ids => transaction_states(transactional_id));
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.each(
             self,
             |request| &mut request.transactional_ids,
             |permissions, id| {
                 permissions.require(Operation::Describe, ResourceType::TransactionalId, id)
             },
         );
-        gate.redact(|permissions, response| {
+        authorization.redact(|permissions, response| {
             for transaction in &mut response.transaction_states {
                 transaction.topics.retain(|topic| {
                     permissions.may_see(Operation::Describe, ResourceType::Topic, &topic.topic)

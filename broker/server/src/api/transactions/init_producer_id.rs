@@ -25,12 +25,14 @@ impl Api for InitProducerIdRequest {
         Stage::Ready(failed(rejection.code))
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         match &self.transactional_id {
-            Some(id) => {
-                gate.permissions.require(Operation::Write, ResourceType::TransactionalId, id)
-            }
-            None => gate.permissions.require_idempotent_write(),
+            Some(id) => authorization.permissions.require(
+                Operation::Write,
+                ResourceType::TransactionalId,
+                id,
+            ),
+            None => authorization.permissions.require_idempotent_write(),
         }
     }
 

@@ -23,7 +23,7 @@ impl Api for ListTransactionsRequest {
     shape!(error_code);
 
     /// The handler lists only the ids that the client may see. It checks permissions before the pattern, which may be slower to match.
-    fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }
 

@@ -51,8 +51,8 @@ impl Api for WriteTxnMarkersRequest {
     }
 
     /// Brokers write markers to end transactions. Administrators write them to abort hanging transactions (KIP-664).
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.permissions.require_or_cluster(
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
+        authorization.permissions.require_or_cluster(
             Operation::ClusterAction,
             ResourceType::Cluster,
             CLUSTER_NAME,

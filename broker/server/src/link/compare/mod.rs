@@ -13,7 +13,7 @@ use protocol::link::CoordinateSwitch;
 use tokio::time::sleep;
 
 use super::change::scope::Scope;
-use super::survey::Survey;
+use super::survey::SourceMetadata;
 
 /// The number of times that a command asks for a round of copying settings before it reports a difference.
 const ROUNDS_MAX: u32 = 3;
@@ -37,17 +37,17 @@ impl Scope {
 
     /// Compares everything but the logs again, just before the handover.
     pub(super) async fn compare_again(&self) -> Result<Vec<FailedPrecondition>, String> {
-        let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
+        let survey = Box::pin(SourceMetadata::take(&self.broker, &self.source)).await?;
         Ok(self.needed(self.differences(&survey).await?))
     }
 
     /// Surveys the source. If it has changed since the link last copied its metadata, gives the link a moment to catch up.
-    async fn current_survey(&mut self) -> Result<Survey, String> {
+    async fn current_survey(&mut self) -> Result<SourceMetadata, String> {
         let is_copied =
             |it: &FailedPrecondition| matches!(it.check, Check::Topics | Check::Settings);
         let mut rounds = 0;
         loop {
-            let survey = Box::pin(Survey::take(&self.broker, &self.source)).await?;
+            let survey = Box::pin(SourceMetadata::take(&self.broker, &self.source)).await?;
             let is_behind =
                 survey.failed_preconditions(&self.broker, &self.source).iter().any(is_copied);
             if !is_behind || rounds == ROUNDS_MAX || !self.state.is_copy() {
@@ -60,7 +60,10 @@ impl Scope {
         }
     }
 
-    async fn differences(&self, survey: &Survey) -> Result<Vec<FailedPrecondition>, String> {
+    async fn differences(
+        &self,
+        survey: &SourceMetadata,
+    ) -> Result<Vec<FailedPrecondition>, String> {
         let mut found = survey.failed_preconditions(&self.broker, &self.source);
         found.extend(Box::pin(self.of_groups()).await.map_err(text)?);
         found.extend(Box::pin(self.of_transactional_ids()).await.map_err(text)?);

@@ -66,7 +66,7 @@ struct State {
 
 /// The partitions of a round, by their next step.
 #[derive(Default)]
-struct Round {
+struct FetchPlan {
     to_raise: Vec<(Key, LeaderEpoch)>,
     to_align: Vec<Work>,
     to_fetch: Vec<Work>,
@@ -110,7 +110,7 @@ impl Copier {
         let _running = broker.links.copiers.hold();
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
-            let Round { to_raise, to_align, to_fetch } = self.plan(&partitions);
+            let FetchPlan { to_raise, to_align, to_fetch } = self.plan(&partitions);
             let is_settled = to_raise.is_empty() && to_align.is_empty();
             if !to_raise.is_empty() {
                 self.raise(to_raise).await;
@@ -128,9 +128,9 @@ impl Copier {
     }
 
     /// Decides on the next step of each partition, and forgets the partitions that are no longer assigned.
-    fn plan(&mut self, partitions: &[Assigned]) -> Round {
+    fn plan(&mut self, partitions: &[Assigned]) -> FetchPlan {
         let (known, now) = (std::mem::take(&mut self.states), Instant::now());
-        let mut round = Round::default();
+        let mut round = FetchPlan::default();
         for assigned in partitions {
             let (hosted, key) = (&assigned.hosted, assigned.hosted.key());
             let state = known.get(&key).copied().unwrap_or_default();

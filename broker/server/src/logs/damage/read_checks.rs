@@ -21,7 +21,7 @@ use crate::logs::hosted::Key;
 const BYTES_PER_SECOND: usize = 8 << 20;
 
 /// A replica, and an offset in its suspicious segment. `None` stands for all segments.
-type Suspicion = (Arc<HostedPartition>, Option<Offset>);
+type SuspectSegment = (Arc<HostedPartition>, Option<Offset>);
 
 /// The reads of a partition that are checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub(crate) struct ReadChecks {
     second: AtomicU64,
     /// The bytes that were verified in that second.
     spent: AtomicUsize,
-    suspicions: SharedMutex<IndexMap<Key, Suspicion>>,
+    suspicions: SharedMutex<IndexMap<Key, SuspectSegment>>,
     raised: Notify,
 }
 
@@ -116,7 +116,7 @@ impl ReadChecks {
     }
 
     /// Waits for suspicious reads, and takes them.
-    pub(crate) async fn next(&self) -> Vec<Suspicion> {
+    pub(crate) async fn next(&self) -> Vec<SuspectSegment> {
         self.raised.notified().await;
         std::mem::take(&mut *self.suspicions.lock()).into_values().collect()
     }

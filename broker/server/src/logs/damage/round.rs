@@ -32,7 +32,7 @@ pub(super) type ScrubRange = (Arc<HostedPartition>, Range<Offset>);
 
 /// A round in progress.
 #[derive(Debug)]
-pub(super) struct Round {
+pub(super) struct ScrubPass {
     partitions: Arc<Partitions>,
     log_dir: LogDirId,
     /// The size of the logs.
@@ -43,7 +43,7 @@ pub(super) struct Round {
     saved_at: Instant,
 }
 
-impl Round {
+impl ScrubPass {
     /// Begins a round, and returns it with its turns.
     pub(super) async fn begin(
         partitions: &Arc<Partitions>,

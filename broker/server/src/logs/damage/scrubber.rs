@@ -22,7 +22,7 @@ use tracing::{error, info, warn};
 
 use super::read_checks::ReadVerification;
 use super::repair::{self, RepairError};
-use super::round::{ALL_OFFSETS, Round};
+use super::round::{ALL_OFFSETS, ScrubPass};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
@@ -83,7 +83,7 @@ async fn scrub_regularly(scrubber: Scrubber, log_dir: LogDirId) {
             continue;
         }
         next = Instant::now() + interval;
-        let Some((mut round, turns)) = Round::begin(&scrubber.partitions, log_dir).await else {
+        let Some((mut round, turns)) = ScrubPass::begin(&scrubber.partitions, log_dir).await else {
             continue;
         };
         for (hosted, offsets) in turns {
@@ -102,7 +102,7 @@ impl Scrubber {
         &self,
         hosted: &Arc<HostedPartition>,
         offsets: Range<Offset>,
-        mut round: Option<&mut Round>,
+        mut round: Option<&mut ScrubPass>,
     ) -> bool {
         let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
         self.repair_txn_indexes(hosted, segments.clone()).await;
@@ -189,7 +189,7 @@ impl Scrubber {
     async fn inspect(
         &self,
         segment: &SegmentSnapshot,
-        mut round: Option<&mut Round>,
+        mut round: Option<&mut ScrubPass>,
     ) -> Result<Option<Range<Offset>>, Damage> {
         let begun = segment.clone();
         let failed = |error| Damage::Unreadable(std::io::Error::other(error));

@@ -1,7 +1,7 @@
 //! The cache through which all readers get the records of remote segments. It is in memory, and allocated on use.
 //!
 //! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the loader gets that from the store, and the reader
-//! looks again when it has [arrived](Arrival). So a load completes even if its reader has left, and all readers share it.
+//! looks again when it has [arrived](LoadCompletion). So a load completes even if its reader has left, and all readers share it.
 //!
 //! Readers get copies, for which their memory pools pay. A response that is never read thus keeps no chunk alive.
 //!
@@ -35,8 +35,8 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::remote::RemoteSegmentName;
 use tokio::sync::Notify;
 
-pub(crate) use self::arrival::Arrival;
-use self::inventory::{Claim, Inventory, Limits};
+pub(crate) use self::arrival::LoadCompletion;
+use self::inventory::{Inventory, Limits, Priority};
 use self::lookup::{Key, Lookup, Slot};
 use self::streams::Streams;
 use super::Remote;
@@ -76,7 +76,7 @@ struct State {
 #[derive(Debug)]
 pub(crate) enum NotRead {
     /// The records are on their way from the store.
-    Pending(Arrival),
+    Pending(LoadCompletion),
     /// The read has failed. A failure of the store is always retriable.
     Failed(ErrorCode),
 }
@@ -124,7 +124,7 @@ impl Cache {
                 state.streams.advance(tenant, plan.partition, plan.from..end, copy.bytes.len());
             }
             if is_last || end >= chunk.end() {
-                state.inventory.claim(key, tenant, Claim::Passed, now);
+                state.inventory.claim(key, tenant, Priority::Passed, now);
                 self.changed.notify_one();
             }
         }

@@ -36,8 +36,8 @@ use self::backoff::Backoff;
 use self::budget::Budget;
 use self::confirmations::Confirmations;
 use self::listings::Listings;
+use self::progress::UploadDecision;
 pub(in crate::logs) use self::progress::UploadProgress;
-use self::progress::Verdict;
 use self::queue::Queue;
 use self::repairs::Repairs;
 pub(super) use self::transfer::{CHUNK_BYTES, TENANT, check_chunk};
@@ -225,9 +225,9 @@ impl Uploader {
         }
         drop(partition);
         let wait = match partitions.examine_upload(hosted, config) {
-            Verdict::Nothing => None,
-            Verdict::Wait(wait) => Some(wait),
-            Verdict::Due { .. } => {
+            UploadDecision::Nothing => None,
+            UploadDecision::Wait(wait) => Some(wait),
+            UploadDecision::Due { .. } => {
                 uploads.due.push(hosted.key());
                 None
             }

@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use storage::compact::schedule::{self, DirtyRange, Policy};
-use storage::compact::{CompactError, Pace, Rules, Swap};
+use storage::compact::{CompactError, Rules, Swap, ThrottleFn};
 use storage::disk::has_run_out;
 use storage::log::{Compaction, Log};
 use tokio::task::JoinSet;
@@ -35,7 +35,7 @@ use tracing::{error, info, warn};
 use crate::logs::Partitions;
 use crate::logs::dirty_set::{MaintenanceTask, WorkItem};
 use crate::logs::hosted::{HostedPartition, Key, Partition};
-use crate::scheduling::Unpacking;
+use crate::scheduling::DecompressionLimits;
 
 /// The longest time that a round sleeps before it checks again whether to stop.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
@@ -55,28 +55,28 @@ pub(crate) struct Compactions {
 
 /// The mark of a log with a batch that is too large. It lapses once that batch may be gone.
 #[derive(Debug, Default)]
-pub(in crate::logs) struct Oversized(Mutex<Option<Cuts>>);
+pub(in crate::logs) struct Oversized(Mutex<Option<Truncations>>);
 
 /// The removals of records from both ends of a log so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Cuts {
+struct Truncations {
     start_offset: Offset,
     truncations: u64,
 }
 
-impl Cuts {
+impl Truncations {
     fn of(log: &Log) -> Self {
         Self { start_offset: log.start_offset(), truncations: log.truncations() }
     }
 }
 
 impl Oversized {
-    fn mark(&self, cuts: Cuts) {
+    fn mark(&self, cuts: Truncations) {
         *self.0.lock() = Some(cuts);
     }
 
     fn applies_to(&self, log: &Log) -> bool {
-        *self.0.lock() == Some(Cuts::of(log))
+        *self.0.lock() == Some(Truncations::of(log))
     }
 }
 
@@ -105,7 +105,7 @@ struct Job {
     config: Arc<TopicConfig>,
     compaction: Compaction,
     /// As of the start of the round.
-    cuts: Cuts,
+    cuts: Truncations,
     /// Likewise.
     keeps_expired_from: Offset,
     dirty_range: DirtyRange,
@@ -239,7 +239,7 @@ impl Cleaner<'_> {
                 return None;
             }
             let kept = self.keeps_expired_from(hosted, &partition, config);
-            (log.compaction(partition.compactable()), Cuts::of(log), kept)
+            (log.compaction(partition.compactable()), Truncations::of(log), kept)
         };
         let policy = policy(config);
         let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
@@ -283,7 +283,8 @@ impl Cleaner<'_> {
             self.put_in_place(job, swap)
         };
         let now = self.partitions.services.platform.clock.wall();
-        let result = job.compaction.run(job.dirty_range, now, rules, Pace::new(&pace), swap_in);
+        let result =
+            job.compaction.run(job.dirty_range, now, rules, ThrottleFn::new(&pace), swap_in);
         let ended = self.settle(job, result);
         if matches!(ended, Outcome::Compacted) {
             let took = self.partitions.services.platform.clock.instant().since(began);
@@ -424,7 +425,7 @@ impl Cleaner<'_> {
             keeps_expired_from: *keeps_expired_from,
             segment_bytes: config.segment_bytes as u64,
             map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
-            unpacked_bytes_max: Unpacking::new(budget).held_len_max(),
+            unpacked_bytes_max: DecompressionLimits::new(budget).held_len_max(),
         }
     }
 }
@@ -535,7 +536,7 @@ mod tests {
         let dir = TempDir::new().expect("a directory");
         let hosted = written(&dir.path().join("settings-0"));
         let mut partition = hosted.lock().expect("the lock is not poisoned");
-        hosted.oversized.mark(Cuts::of(partition.log()));
+        hosted.oversized.mark(Truncations::of(partition.log()));
         assert!(hosted.oversized.applies_to(partition.log()));
         partition.go_offline(protocol::ErrorCode::NotLeaderOrFollower);
         partition.truncate(Offset(2), |_| Ok(())).expect("it is truncated");
@@ -568,8 +569,9 @@ mod tests {
             map_bytes_max: 4096,
             unpacked_bytes_max: 1 << 20,
         };
-        let ended = compaction
-            .run(dirty_range, TimestampMs(0), rules, Pace::free(), |_| ControlFlow::Break(()));
+        let ended = compaction.run(dirty_range, TimestampMs(0), rules, ThrottleFn::free(), |_| {
+            ControlFlow::Break(())
+        });
         assert!(ended.is_err(), "{ended:?}");
         assert!(matches!(is_served(&hosted).and(ended), Err(CompactError::Stopped)));
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::metadata::REMOTE_VERSION;
-use engine::partition::{Circumstances, Offload, Policy, Reason};
+use engine::partition::{BrokerFacts, Offload, Policy, Reason};
 use protocol::ErrorCode;
 use protocol::extension::{FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
@@ -48,10 +48,10 @@ impl Partitions {
     }
 
     /// Returns the circumstances of a partition whose topic has this configuration. Only [`Self::free_space`] knows if it lacks room.
-    pub fn circumstances(&self, hosted: &HostedPartition, config: &TopicConfig) -> Circumstances {
+    pub fn circumstances(&self, hosted: &HostedPartition, config: &TopicConfig) -> BrokerFacts {
         let image = self.image();
         let history = image.trash().history(hosted.topic_id);
-        Circumstances {
+        BrokerFacts {
             policy: self.policy(&hosted.id.topic, config),
             date: self.services.peers.trusted_date(),
             is_undeleted: history.is_some_and(|it| it.state.spares_records),
@@ -66,7 +66,7 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: Reason,
-        circumstances: &Circumstances,
+        circumstances: &BrokerFacts,
     ) -> Result<Range<Offset>, ErrorCode> {
         let deleted = partition.delete(reason, circumstances)?;
         if !deleted.is_empty() && partition.tier().is_some() {
@@ -97,7 +97,7 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: Offload,
-        circumstances: &Circumstances,
+        circumstances: &BrokerFacts,
     ) {
         // Without the feature, the controller would refuse each new log start of a partition that waits for uploads.
         if circumstances.policy.local_retention.is_none() || !self.has_remote_logs() {
@@ -195,7 +195,7 @@ impl Partitions {
                     partition.note_pressure(replica, config.min_insync_replicas, now)
                         && !awaits_upload;
                 let circumstances =
-                    Circumstances { lacks_headroom, ..self.circumstances(hosted, config) };
+                    BrokerFacts { lacks_headroom, ..self.circumstances(hosted, config) };
                 let reason = Reason::Pressure(Offset(wanted.start));
                 let deleted =
                     self.delete_records((hosted, partition), reason, &circumstances).ok()?;

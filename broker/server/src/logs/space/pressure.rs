@@ -3,7 +3,7 @@
 //! Regular retention runs first. Then tiered topics give up the segments that the store has, which loses nothing. Then the broker gives
 //! up its copies of deleted topics, and after those the oldest segments of the topics that have opted in with `retention.min.ms`, as far
 //! as their leaders agree. It deletes nothing unless that [helps](Capacity::relief). Space comes free a moment later, so each round
-//! counts the [purged logs](Remains) as free, and chooses the same segments as the last one.
+//! counts the [purged logs](DeletedLogs) as free, and chooses the same segments as the last one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::budgets::call;
 use super::deletion::{ONLY_OFFLOADS, segment_size};
-use super::remains::Remains;
+use super::remains::DeletedLogs;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
@@ -85,7 +85,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 }
 
 /// Gives up deleted topics, beginning with those that have the fewest records for their files.
-async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Remains) {
+async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &DeletedLogs) {
     let image = partitions.image();
     let mut trash_usages = remains.trash_usages(&image, |headroom| headroom.inodes);
     trash_usages.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
@@ -98,7 +98,7 @@ async fn free_bytes(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
     bytes: Capacity,
-    remains: &Remains,
+    remains: &DeletedLogs,
 ) {
     let limits = report(partitions, log_dir).await;
     let (bytes, offloaded) = Box::pin(offload(partitions, log_dir, bytes)).await;

@@ -26,14 +26,14 @@ pub(super) struct DiskUsage {
 
 /// The logs of deleted topics in a log dir, whether they have reached its trash or not.
 #[derive(Debug, Default)]
-pub(super) struct Remains {
+pub(super) struct DeletedLogs {
     /// The room of each topic that a purge would free.
     kept: BTreeMap<TopicId, DiskUsage>,
     /// The room that comes free without another purge.
     needless: DiskUsage,
 }
 
-impl Remains {
+impl DeletedLogs {
     fn add(&mut self, id: TopicId, headroom: DiskUsage, is_needed: bool) {
         let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.needless };
         sum.bytes += headroom.bytes;
@@ -68,7 +68,7 @@ impl Remains {
 
 impl Partitions {
     /// Measures the logs of deleted topics in a log dir. Blocks.
-    pub(super) fn remains(&self, log_dir: LogDirId) -> Remains {
+    pub(super) fn remains(&self, log_dir: LogDirId) -> DeletedLogs {
         let image = self.image();
         let store = &self.dirs[log_dir].store;
         let retired = Vec::from_iter(self.retired.lock().values().cloned());
@@ -90,7 +90,7 @@ impl Partitions {
                 DiskUsage { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
             logs.insert(copy.log.key(), (headroom, self.is_needed(&image, copy)));
         }
-        let mut remains = Remains::default();
+        let mut remains = DeletedLogs::default();
         for ((id, _), (headroom, is_needed)) in logs {
             remains.add(id, headroom, is_needed);
         }
@@ -106,8 +106,8 @@ mod tests {
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
         let headroom = DiskUsage { bytes: 400, inodes: 400, written: 400 };
-        let relief = |it: &Remains| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
-        let mut remains = Remains::default();
+        let relief = |it: &DeletedLogs| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
+        let mut remains = DeletedLogs::default();
         remains.add(TopicId::ZERO, headroom, true);
         assert_eq!(relief(&remains), [400; 2]);
         remains.add(TopicId(uuid::Uuid::from_u128(7)), headroom, false);

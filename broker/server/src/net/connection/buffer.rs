@@ -10,7 +10,7 @@ use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
-use super::{Arrival, Connection, SMALL_BUFFER};
+use super::{Connection, PartialRequest, SMALL_BUFFER};
 
 /// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
 /// sizes, and newly allocated memory costs a page fault for each page.
@@ -63,7 +63,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             self.buffer_bytes = whole;
         }
-        self.arrival.get_or_insert_with(|| Arrival::new(len, Instant::now()));
+        self.arrival.get_or_insert_with(|| PartialRequest::new(len, Instant::now()));
         let _ = self.frames.space();
         // Growth can double a buffer, but the excess stays untouched. An even larger one is the memory of an earlier request.
         if self.frames.reserved() > 2 * self.buffer_bytes {

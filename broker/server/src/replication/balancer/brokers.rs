@@ -15,7 +15,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Move, State};
 use tracing::{info, warn};
 
-use super::pace::{Overloads, Pace};
+use super::pace::{BalanceSchedule, Overloads};
 use crate::Broker;
 
 /// The maximum number of partitions that move at once.
@@ -27,7 +27,7 @@ const TIMEOUT_INTERVALS: u32 = 5;
 /// Balances the load between the cluster's brokers.
 #[derive(Debug, Default)]
 pub(super) struct BrokerBalancer {
-    pace: Pace<NodeId>,
+    pace: BalanceSchedule<NodeId>,
     overloads: Overloads,
     /// The moves of the current plan that have not started yet.
     waiting: VecDeque<Move>,

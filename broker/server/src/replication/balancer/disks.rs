@@ -6,13 +6,13 @@ use std::sync::Arc;
 use protocol::placement::{DiskMove, balance_disks};
 use tracing::info;
 
-use super::pace::Pace;
+use super::pace::BalanceSchedule;
 use crate::Broker;
 
 /// Balances the replicas between this broker's log dirs.
 #[derive(Debug, Default)]
 pub(super) struct DiskBalancer {
-    pace: Pace<String>,
+    pace: BalanceSchedule<String>,
 }
 
 impl DiskBalancer {

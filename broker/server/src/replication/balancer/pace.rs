@@ -16,7 +16,7 @@ const OVERLOAD_CHECKS: u32 = 15;
 /// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the previous plan. `T` names a place for
 /// replicas: a broker or a log dir.
 #[derive(Debug)]
-pub(super) struct Pace<T> {
+pub(super) struct BalanceSchedule<T> {
     checked_at: Option<Instant>,
     /// The places at the last check. A change ends the rest, so that a new broker or disk is filled promptly.
     places: Vec<T>,
@@ -24,13 +24,13 @@ pub(super) struct Pace<T> {
     rests_since: Option<Instant>,
 }
 
-impl<T> Default for Pace<T> {
+impl<T> Default for BalanceSchedule<T> {
     fn default() -> Self {
         Self { checked_at: None, places: Vec::new(), was_uneven: false, rests_since: None }
     }
 }
 
-impl<T: PartialEq> Pace<T> {
+impl<T: PartialEq> BalanceSchedule<T> {
     /// Returns whether a check is due. If so, the next one is due after `interval`.
     pub(super) fn begin_check(&mut self, now: Instant, interval: Duration) -> bool {
         let is_due = self.checked_at.is_none_or(|at| now.since(at) >= interval);
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn a_plan_needs_a_lasting_imbalance_and_a_rest_unless_the_places_change() {
         let at = |minutes: u64| Instant(Duration::from_secs(60 * minutes));
-        let mut pace = Pace::default();
+        let mut pace = BalanceSchedule::default();
         let mut starts = |minute, places: u8, is_uneven| {
             let starts = pace.begin_check(at(minute), Duration::from_secs(60))
                 && pace.end_check((0..places).collect(), is_uneven);

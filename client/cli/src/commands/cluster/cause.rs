@@ -4,7 +4,7 @@ use client::cluster::Partition;
 use client::health::{Finding, NodeFacts, Severity};
 
 use super::survey::Survey;
-use crate::commands::verdict::sentence;
+use crate::commands::health_report::sentence;
 use crate::output::shortened;
 
 /// Returns the causes, the worst first.

@@ -5,7 +5,7 @@ use client::error::Kind;
 use client::health::Severity;
 use protocol::messages::ApiKey;
 
-use super::finding::{Finding, PASSED, RIGHTS, Verdict};
+use super::finding::{CheckStatus, Finding, PASSED, RIGHTS};
 use super::{disks, pipelines, queues, risks, store, transactions};
 use crate::commands::cluster::cause;
 use crate::commands::cluster::checks::{self, Check};
@@ -51,7 +51,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     if let Err(error) = &survey.controller
         && error.kind() == Kind::Denied
     {
-        findings.push(Finding { verdict: Verdict::Warning, ..Finding::failed(RIGHTS, error) });
+        findings.push(Finding { verdict: CheckStatus::Warning, ..Finding::failed(RIGHTS, error) });
         return (causes, findings);
     }
     findings.extend(checks::of_nodes(&survey).into_iter().map(finding));

@@ -9,9 +9,9 @@ pub(super) const PASSED: &str = "yes";
 /// The name of the finding that the user may not inspect the cluster.
 pub(super) const RIGHTS: &str = "rights";
 
-/// The verdict of a check, in the order of severity.
+/// The health report of a check, in the order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Verdict {
+pub(super) enum CheckStatus {
     /// There is no problem.
     Ok,
     /// It works, but may cause problems later.
@@ -20,7 +20,7 @@ pub(super) enum Verdict {
     Error,
 }
 
-impl Verdict {
+impl CheckStatus {
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -35,7 +35,7 @@ impl Verdict {
 pub(super) struct Finding {
     /// The subject of the check.
     pub(super) check: String,
-    pub(super) verdict: Verdict,
+    pub(super) verdict: CheckStatus,
     /// The details of the result.
     pub(super) detail: String,
     /// The advice, if there is any.
@@ -47,7 +47,7 @@ pub(super) struct Finding {
 impl Finding {
     pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
         let (check, detail) = (check.into(), detail.into());
-        Self { check, verdict: Verdict::Ok, detail, advice: None, has_sentences: false }
+        Self { check, verdict: CheckStatus::Ok, detail, advice: None, has_sentences: false }
     }
 
     pub(super) fn warning(
@@ -56,15 +56,15 @@ impl Finding {
         advice: impl Into<String>,
     ) -> Self {
         let advice = Some(advice.into());
-        Self { verdict: Verdict::Warning, advice, ..Self::ok(check, detail) }
+        Self { verdict: CheckStatus::Warning, advice, ..Self::ok(check, detail) }
     }
 
     /// Converts the result of a rule of [`client::health`].
     pub(super) fn of_rule(check: &str, found: health::Finding) -> Self {
         let verdict = match found.severity {
-            Severity::Notice => Verdict::Ok,
-            Severity::Warning => Verdict::Warning,
-            Severity::Error => Verdict::Error,
+            Severity::Notice => CheckStatus::Ok,
+            Severity::Warning => CheckStatus::Warning,
+            Severity::Error => CheckStatus::Error,
         };
         Self { verdict, has_sentences: true, ..Self::warning(check, found.cause, found.advice) }
     }
@@ -79,13 +79,13 @@ impl Finding {
         detail: impl Into<String>,
         advice: Option<String>,
     ) -> Self {
-        Self { verdict: Verdict::Error, advice, ..Self::ok(check, detail) }
+        Self { verdict: CheckStatus::Error, advice, ..Self::ok(check, detail) }
     }
 }
 
 impl From<Warning> for Finding {
     fn from(Warning { subject, detail, advice, is_critical }: Warning) -> Self {
-        let verdict = if is_critical { Verdict::Error } else { Verdict::Warning };
+        let verdict = if is_critical { CheckStatus::Error } else { CheckStatus::Warning };
         Self { verdict, ..Self::warning(subject, detail, advice) }
     }
 }

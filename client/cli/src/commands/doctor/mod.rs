@@ -25,7 +25,7 @@ use clap::Args;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
-use finding::{Finding, RIGHTS, Verdict};
+use finding::{CheckStatus, Finding, RIGHTS};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -52,14 +52,14 @@ impl Doctor {
         let (addresses, (causes, others)) =
             tokio::join!(network::bootstrap(cluster.options()), Box::pin(cluster::all(&cluster)));
         findings.extend(addresses.into_iter().chain(others));
-        // The findings about pipelines come before the checks that have the same verdict.
+        // The findings about pipelines come before the checks that have the same health report.
         findings.sort_by_key(|finding| Reverse((finding.verdict, finding.has_sentences)));
         findings.splice(..0, causes);
         match terminal_width().filter(|_| self.output.format == OutputFormat::Table) {
             Some(width) => write!(out, "{}", report::render(&findings, width))?,
             None => self.output.print(out, &listing(&findings))?,
         }
-        match findings.iter().filter(|finding| finding.verdict == Verdict::Error).count() {
+        match findings.iter().filter(|finding| finding.verdict == CheckStatus::Error).count() {
             // The command fails, so that a script does not mistake an unchecked cluster for a healthy one.
             0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
                 Err(Failure::failed("some checks were left out")

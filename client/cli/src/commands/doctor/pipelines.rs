@@ -3,9 +3,9 @@
 use client::admin::Admin;
 use client::health::Problem;
 
-use super::finding::{Finding, Verdict};
+use super::finding::{CheckStatus, Finding};
 use crate::commands::cluster::survey::Survey;
-use crate::commands::verdict::{Collected, SEE_HEALTH};
+use crate::commands::health_report::{Collected, SEE_HEALTH};
 
 /// The name of the check that passes if the pipelines have no problem.
 pub(super) const CHECK: &str = "pipelines";
@@ -19,7 +19,7 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
         Vec::from_iter(collected.silent_broker().map(|it| Finding::of_rule(CHECK, it)));
     findings
         .extend(problems.map(|(kind, it)| Finding::of_rule(&kind.name().replace('_', " "), it)));
-    if findings.iter().all(|it| it.verdict == Verdict::Ok) {
+    if findings.iter().all(|it| it.verdict == CheckStatus::Ok) {
         let summary = match collected.lacks_report() {
             true => Finding::warning(CHECK, collected.summary(), SEE_HEALTH),
             false => Finding::ok(CHECK, collected.summary()),

@@ -1,8 +1,8 @@
-//! The report for a terminal: the verdict, a paragraph for each problem, and a few lines for the checks that have passed.
+//! The report for a terminal: the health report, a paragraph for each problem, and a few lines for the checks that have passed.
 
 use client::untrusted::printable;
 
-use super::finding::{Finding, PASSED, RIGHTS, Verdict};
+use super::finding::{CheckStatus, Finding, PASSED, RIGHTS};
 use super::pipelines;
 use crate::output::{Tone, counted, paint, wrap};
 
@@ -17,7 +17,7 @@ const UNBROKEN_SPACE: &str = "\u{a0}";
 pub(super) fn render(findings: &[Finding], width: usize) -> String {
     let width = width.min(WIDTH_MAX);
     let (passed, notable): (Vec<_>, Vec<_>) =
-        findings.iter().partition(|it| it.verdict == Verdict::Ok && it.advice.is_none());
+        findings.iter().partition(|it| it.verdict == CheckStatus::Ok && it.advice.is_none());
     let paragraphs = notable.into_iter().map(paragraph).chain(passed_checks(&passed));
     let mut blocks = vec![wrap(&headline(findings), width, 0)];
     blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(UNBROKEN_SPACE, " ")));
@@ -26,10 +26,10 @@ pub(super) fn render(findings: &[Finding], width: usize) -> String {
 
 fn headline(findings: &[Finding]) -> String {
     let count = |verdict| findings.iter().filter(|it| it.verdict == verdict).count();
-    let problems = counted(count(Verdict::Error), "problem");
-    let warnings = counted(count(Verdict::Warning), "warning");
+    let problems = counted(count(CheckStatus::Error), "problem");
+    let warnings = counted(count(CheckStatus::Warning), "warning");
     let (tone, verdict, rest) =
-        match (count(Verdict::Error), findings.iter().find(|it| is_summary(it))) {
+        match (count(CheckStatus::Error), findings.iter().find(|it| is_summary(it))) {
             (0, summary) if findings.iter().any(|it| it.check == RIGHTS) => {
                 let rest =
                     summary.map_or_else(|| format!("Found {warnings}."), |it| it.detail.clone());
@@ -39,7 +39,7 @@ fn headline(findings: &[Finding]) -> String {
             (0, None) => {
                 (Tone::Warning, "A pipeline needs attention.", format!("Found {warnings}."))
             }
-            _ if count(Verdict::Warning) == 0 => {
+            _ if count(CheckStatus::Warning) == 0 => {
                 (Tone::Bad, "Something is broken.", format!("Found {problems}."))
             }
             _ => (Tone::Bad, "Something is broken.", format!("Found {problems} and {warnings}.")),
@@ -48,14 +48,14 @@ fn headline(findings: &[Finding]) -> String {
 }
 
 fn is_summary(finding: &Finding) -> bool {
-    finding.check == pipelines::CHECK && finding.verdict == Verdict::Ok
+    finding.check == pipelines::CHECK && finding.verdict == CheckStatus::Ok
 }
 
 fn paragraph(finding: &Finding) -> String {
     let label = match finding.verdict {
-        Verdict::Error => label(Tone::Bad, finding.verdict.word()),
-        Verdict::Warning => label(Tone::Warning, finding.verdict.word()),
-        Verdict::Ok => label(Tone::Dim, "note"),
+        CheckStatus::Error => label(Tone::Bad, finding.verdict.word()),
+        CheckStatus::Warning => label(Tone::Warning, finding.verdict.word()),
+        CheckStatus::Ok => label(Tone::Dim, "note"),
     };
     let detail = printable(&finding.detail);
     let text = match finding.has_sentences {
@@ -88,7 +88,7 @@ fn passed_checks(passed: &[&Finding]) -> Option<String> {
     if !plain.is_empty() {
         lines.push(Vec::from_iter(plain.iter().map(|it| it.check.as_str())).join(", "));
     }
-    (!lines.is_empty()).then(|| label(Tone::Good, Verdict::Ok.word()) + &lines.join("\n"))
+    (!lines.is_empty()).then(|| label(Tone::Good, CheckStatus::Ok.word()) + &lines.join("\n"))
 }
 
 fn label(tone: Tone, word: &str) -> String {

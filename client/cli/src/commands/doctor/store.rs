@@ -8,7 +8,7 @@ use client::wording::size;
 use futures::future::join_all;
 use protocol::extension::ProbeStore;
 
-use super::finding::{Finding, Verdict};
+use super::finding::{CheckStatus, Finding};
 use crate::commands::cluster::stores::{self, LostRecords};
 use crate::commands::cluster::survey::Survey;
 
@@ -64,7 +64,10 @@ async fn probe(admin: &Admin, store: &Store) -> Option<Finding> {
         }
         Err(error) if error.kind() == Kind::Denied => {
             let advice = "run this as a user with Alter on the cluster, which a test object needs";
-            Finding { verdict: Verdict::Ok, ..Finding::warning(check, "was not tested", advice) }
+            Finding {
+                verdict: CheckStatus::Ok,
+                ..Finding::warning(check, "was not tested", advice)
+            }
         }
         Err(error) => Finding::failed(&check, &error),
     })

@@ -20,7 +20,7 @@ use protocol::extension::{Backlog, DescribeBacklogs};
 
 use super::client::{clients, listing};
 use super::group::{BACKLOG_COLUMNS, backlog_cells};
-use super::verdict::verdict;
+use super::health_report::health_report;
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
@@ -108,7 +108,7 @@ impl Top {
         .map(|rate| size(rate.unsigned_abs()));
         let throttled = clients.iter().filter(|client| client.is_throttled).count();
         if io::stdout().is_terminal() {
-            let headline = printable(Box::pin(verdict(admin)).await.headline());
+            let headline = printable(Box::pin(health_report(admin)).await.headline());
             writeln!(out, "{}\n", fitted(&headline, 0))?;
         }
         let totals = format!(

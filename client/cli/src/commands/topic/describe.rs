@@ -13,7 +13,7 @@ use protocol::ids::TopicPartition;
 use super::{Selection, facts, uploads, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
-use crate::commands::verdict::Collected;
+use crate::commands::health_report::Collected;
 use crate::failure::{Exit, Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 

@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use tokio::time::Instant;
 
 use super::formatter::Formatter;
@@ -142,10 +142,10 @@ impl Job {
     ) -> Result<End, JavaException> {
         let limit = self.parsed.number(MAX_MESSAGES)?.unwrap_or(usize::MAX);
         let timeout = self.parsed.number(TIMEOUT_MS)?.map(Duration::from_millis);
-        let verdict = match (self.parsed.has(REJECT), self.parsed.has(RELEASE)) {
-            (true, _) => Verdict::Reject,
-            (_, true) => Verdict::Release,
-            _ => Verdict::Accept,
+        let acknowledge_type = match (self.parsed.has(REJECT), self.parsed.has(RELEASE)) {
+            (true, _) => AcknowledgeType::Reject,
+            (_, true) => AcknowledgeType::Release,
+            _ => AcknowledgeType::Accept,
         };
         let (mut signals, mut pipe_closed, mut last_record) =
             (Signals::new(), pin!(closed_pipe::wait()), Instant::now());
@@ -167,16 +167,16 @@ impl Job {
                     output,
                 ));
             }
-            let mut verdicts = Vec::new();
+            let mut acknowledge_types = Vec::new();
             let printed = deliveries.iter().take(limit - *count).try_for_each(|delivery| {
                 *count += 1;
                 match self.formatter.print(&delivery.record, Some(delivery.count), output) {
-                    Ok(()) => verdicts.push((delivery, verdict)),
+                    Ok(()) => acknowledge_types.push((delivery, acknowledge_type)),
                     Err(exception) if self.parsed.has(REJECT_ON_ERROR) => {
                         output.error(format!(
                             "ERROR Error processing message, rejecting this message: {exception}"
                         ));
-                        verdicts.push((delivery, Verdict::Reject));
+                        acknowledge_types.push((delivery, AcknowledgeType::Reject));
                     }
                     Err(exception) => return Err(exception),
                 }
@@ -186,8 +186,8 @@ impl Job {
             if output.has_failed() {
                 return Ok(output_closed(output));
             }
-            for (delivery, verdict) in verdicts {
-                consumer.acknowledge(delivery, verdict);
+            for (delivery, acknowledge_type) in acknowledge_types {
+                consumer.acknowledge(delivery, acknowledge_type);
             }
             printed?;
         }

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::consumer::Record;
-use client::share::Verdict;
+use client::share::AcknowledgeType;
 use protocol::batch::Header;
 use tokio::time::Instant;
 
@@ -159,12 +159,12 @@ impl Ledger {
     }
 
     /// Notes a verdict that is being sent.
-    pub(super) fn decide(&mut self, number: usize, verdict: Verdict) {
+    pub(super) fn decide(&mut self, number: usize, acknowledge_type: AcknowledgeType) {
         let entry = &mut self.entries[number];
         entry.hold.iter_mut().for_each(|hold| hold.state = Work::Decided);
-        match verdict {
-            Verdict::Accept => entry.is_accepted = true,
-            Verdict::Reject => entry.given_up = Some(soon()),
+        match acknowledge_type {
+            AcknowledgeType::Accept => entry.is_accepted = true,
+            AcknowledgeType::Reject => entry.given_up = Some(soon()),
             _ => {
                 entry.hold = None;
                 self.fail(number, soon(), "backoff after a release");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use client::connection::Connection;
-use client::share::Verdict;
+use client::share::AcknowledgeType;
 use client::{Address, ClusterOptions};
 use protocol::StrBytes;
 use protocol::batch::batches;
@@ -91,7 +91,7 @@ impl Session {
     pub(super) async fn exchange(
         &mut self,
         options: &ClusterOptions,
-        verdicts: &[(Lease, Verdict)],
+        acknowledge_types: &[(Lease, AcknowledgeType)],
         (wanted, appetite): (Vec<Place>, Appetite),
     ) -> Result<Answer> {
         let connection = match self.connection.clone() {
@@ -104,8 +104,8 @@ impl Session {
         self.connection = Some(connection.clone());
         self.is_fetching = !wanted.is_empty();
         let answer = match self.is_fetching {
-            true => self.fetch(&connection, verdicts, wanted, appetite).await,
-            false => self.acknowledge(&connection, verdicts).await,
+            true => self.fetch(&connection, acknowledge_types, wanted, appetite).await,
+            false => self.acknowledge(&connection, acknowledge_types).await,
         };
         (self.is_fetching, self.epoch) = (false, self.epoch + 1);
         if answer.is_err() {
@@ -125,13 +125,13 @@ impl Session {
     async fn fetch(
         &mut self,
         connection: &Connection,
-        verdicts: &[(Lease, Verdict)],
+        acknowledge_types: &[(Lease, AcknowledgeType)],
         wanted: Vec<Place>,
         appetite: Appetite,
     ) -> Result<Answer> {
         let known = std::mem::replace(&mut self.places, wanted);
         let added = self.places.iter().filter(|place| !known.contains(place));
-        let named = known.iter().chain(verdicts.iter().map(|(lease, _)| &lease.place));
+        let named = known.iter().chain(acknowledge_types.iter().map(|(lease, _)| &lease.place));
         let forget =
             |it: &Place| TopicPartitions { topic_id: it.topic, partitions: vec![it.index] };
         let forgotten = named.filter(|place| !self.places.contains(place)).map(forget);
@@ -146,7 +146,7 @@ impl Session {
             batch_size: appetite.records,
             share_acquire_mode: appetite.is_exact.into(),
             is_renew_ack: false,
-            topics: by_topic(added.copied(), verdicts),
+            topics: by_topic(added.copied(), acknowledge_types),
             forgotten_topics_data: forgotten.collect(),
         };
         let response = connection.call(&request).await?;
@@ -165,14 +165,14 @@ impl Session {
     async fn acknowledge(
         &self,
         connection: &Connection,
-        verdicts: &[(Lease, Verdict)],
+        acknowledge_types: &[(Lease, AcknowledgeType)],
     ) -> Result<Answer> {
         let request = ShareAcknowledgeRequest {
             group_id: Some(text(GROUP)),
             member_id: Some(self.member.clone()),
             share_session_epoch: self.epoch,
             is_renew_ack: false,
-            topics: by_topic([].into_iter(), verdicts),
+            topics: by_topic([].into_iter(), acknowledge_types),
         };
         let response = connection.call(&request).await?;
         ensure!(response.error_code == 0, "the verdicts fail with {}", response.error_code);
@@ -205,14 +205,14 @@ impl Session {
 /// Names the added partitions, and those with verdicts.
 fn by_topic(
     added: impl Iterator<Item = Place>,
-    verdicts: &[(Lease, Verdict)],
+    acknowledge_types: &[(Lease, AcknowledgeType)],
 ) -> Vec<AcknowledgeTopic> {
     let mut named: BTreeMap<_, _> = added.map(|place| (place, Vec::new())).collect();
-    for (lease, verdict) in verdicts {
+    for (lease, acknowledge_type) in acknowledge_types {
         named.entry(lease.place).or_default().push(AcknowledgementBatch {
             first_offset: lease.offset,
             last_offset: lease.offset,
-            acknowledge_types: vec![*verdict as i8],
+            acknowledge_types: vec![*acknowledge_type as i8],
         });
     }
     let mut topics = BTreeMap::<_, Vec<_>>::new();

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use client::share::Verdict;
+use client::share::AcknowledgeType;
 use futures::future::join_all;
 use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
@@ -44,7 +44,7 @@ struct Desk {
     /// The jobs, with the times by which they must end. The first one is running.
     jobs: VecDeque<(Lease, Instant)>,
     /// The verdicts that are not sent yet.
-    verdicts: Vec<(Lease, Verdict)>,
+    acknowledge_types: Vec<(Lease, AcknowledgeType)>,
     /// The broker that was last asked for records, and whether its response is pending.
     asked: Option<NodeId>,
     is_asking: bool,
@@ -121,18 +121,19 @@ impl<'a> Worker<'a> {
             };
             let job = self.queue.ledger().job(lease.job).clone();
             sleep_until(limit.min(Instant::now() + job.length)).await;
-            let verdict = match (job.kind, rng.random_range(0..100)) {
+            let acknowledge_type = match (job.kind, rng.random_range(0..100)) {
                 (Kind::Ordinary, 0) if self.queue.plan.has_failures => None,
-                (Kind::Bulky, _) | (Kind::Ordinary, 1..8) => Some(Verdict::Reject),
-                (Kind::Poison, _) | (Kind::Ordinary, 8..16) => Some(Verdict::Release),
-                (Kind::Easy | Kind::Ordinary, _) => Some(Verdict::Accept),
+                (Kind::Bulky, _) | (Kind::Ordinary, 1..8) => Some(AcknowledgeType::Reject),
+                (Kind::Poison, _) | (Kind::Ordinary, 8..16) => Some(AcknowledgeType::Release),
+                (Kind::Easy | Kind::Ordinary, _) => Some(AcknowledgeType::Accept),
             };
-            if verdict.is_none() {
+            if acknowledge_type.is_none() {
                 self.queue.ledger().forget(lease.job);
             }
             self.change(|desk| {
                 desk.jobs.pop_front();
-                desk.verdicts.extend(verdict.map(|verdict| (lease, verdict)));
+                desk.acknowledge_types
+                    .extend(acknowledge_type.map(|acknowledge_type| (lease, acknowledge_type)));
             });
         }
     }
@@ -143,12 +144,12 @@ impl<'a> Worker<'a> {
         loop {
             let wanted = self.wanted_from(broker);
             let is_here = |(lease, _): &mut (Lease, _)| lease.broker == broker;
-            let verdicts: Vec<_> =
-                self.desk.borrow_mut().verdicts.extract_if(.., is_here).collect();
-            if wanted.is_empty() && verdicts.is_empty() {
+            let acknowledge_types: Vec<_> =
+                self.desk.borrow_mut().acknowledge_types.extract_if(.., is_here).collect();
+            if wanted.is_empty() && acknowledge_types.is_empty() {
                 // Nothing announces a new leader.
                 drop(timeout(3 * RETRY, self.changed.notified()).await);
-            } else if !Box::pin(self.exchange(session, &verdicts, wanted)).await {
+            } else if !Box::pin(self.exchange(session, &acknowledge_types, wanted)).await {
                 sleep(RETRY).await;
             }
         }
@@ -158,20 +159,20 @@ impl<'a> Worker<'a> {
     async fn exchange(
         &self,
         session: &mut Session,
-        verdicts: &[(Lease, Verdict)],
+        acknowledge_types: &[(Lease, AcknowledgeType)],
         wanted: Vec<Place>,
     ) -> bool {
         let (asked_at, asks) = (Instant::now(), !wanted.is_empty());
-        verdicts
-            .iter()
-            .for_each(|(lease, verdict)| self.queue.ledger().decide(lease.job, *verdict));
+        acknowledge_types.iter().for_each(|(lease, acknowledge_type)| {
+            self.queue.ledger().decide(lease.job, *acknowledge_type)
+        });
         if asks {
             self.change(|desk| (desk.asked, desk.is_asking) = (Some(session.broker), true));
         }
         let options = self.membership.cluster.options();
-        let answer = session.exchange(options, verdicts, (wanted, self.appetite)).await;
+        let answer = session.exchange(options, acknowledge_types, (wanted, self.appetite)).await;
         match &answer {
-            Ok(answer) => self.receive(answer, verdicts, asked_at),
+            Ok(answer) => self.receive(answer, acknowledge_types, asked_at),
             Err(error) => self.note(&format!("has no session with {}: {error}", session.broker)),
         }
         self.change(|desk| desk.is_asking &= !asks);
@@ -179,12 +180,17 @@ impl<'a> Worker<'a> {
     }
 
     /// Takes in a response, and checks the first rule.
-    fn receive(&self, answer: &Answer, verdicts: &[(Lease, Verdict)], asked_at: Instant) {
+    fn receive(
+        &self,
+        answer: &Answer,
+        acknowledge_types: &[(Lease, AcknowledgeType)],
+        asked_at: Instant,
+    ) {
         let mut ledger = self.queue.ledger();
-        for (lease, verdict) in verdicts {
+        for (lease, acknowledge_type) in acknowledge_types {
             if !answer.stored.contains(&lease.place) {
-                self.note(&format!("cannot {verdict:?} job {}", lease.job));
-            } else if *verdict != Verdict::Release {
+                self.note(&format!("cannot {acknowledge_type:?} job {}", lease.job));
+            } else if *acknowledge_type != AcknowledgeType::Release {
                 ledger.confirm(lease.job);
             }
         }

@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use client::consumer::{Consumer, ConsumerOptions, Record as Consumed};
 use client::offsets::{Isolation, OffsetAt};
 use client::producer::{Compression, Producer, ProducerOptions, Record};
-use client::share::{ShareConsumer, ShareOptions, Verdict};
+use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use futures::future::join_all;
 use protocol::ErrorCode;
 use protocol::ids::Offset;
@@ -235,7 +235,7 @@ impl Client {
             for delivery in consumer.poll(PAUSE).await.unwrap_or_default() {
                 let mark = delivery.record.value.as_deref().and_then(Mark::of);
                 self.ledger.book().shared.extend(mark);
-                consumer.acknowledge(&delivery, Verdict::Accept);
+                consumer.acknowledge(&delivery, AcknowledgeType::Accept);
             }
             sleep(PAUSE).await;
         }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use client::admin::LinkAction::{Finish, Switch};
 use client::admin::{Committed, CommittedOffset, NewTopic};
-use client::share::Verdict::Release;
+use client::share::AcknowledgeType::Release;
 use client::share::{ShareConsumer, ShareOptions};
 use protocol::ids::{Offset, TopicName};
 use sapwood_tests::peers::KafkaRelease;

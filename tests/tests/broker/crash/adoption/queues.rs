@@ -5,7 +5,7 @@ use std::{fs, slice};
 
 use bytes::Bytes;
 use client::admin::{Committed, CommittedOffset, GroupType, NewTopic};
-use client::share::Verdict::{Reject, Release};
+use client::share::AcknowledgeType::{Reject, Release};
 use engine::machine::fields::Encoded;
 use engine::{group, share};
 use protocol::batch::batches;

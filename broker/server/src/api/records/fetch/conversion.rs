@@ -88,8 +88,15 @@ impl FetchContext {
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
             let (left, memory, stored) =
                 (self.limits.bytes_max, self.memory_pool.clone(), attempt.records_len());
-            let round =
-                Round { format, memory, attempt, wanted, left, skips: Vec::new(), large: None };
+            let round = ConversionAttempt {
+                format,
+                memory,
+                attempt,
+                wanted,
+                left,
+                skips: Vec::new(),
+                large: None,
+            };
             let records = &self.broker.records;
             let mut round =
                 memory_pool.run(&records.conversions, move || round.convert_small()).await;
@@ -98,7 +105,7 @@ impl FetchContext {
                 let convert = move || round.convert_large(len_max);
                 round = memory_pool.run(&records.decompressions, convert).await;
             }
-            let Round { attempt, skips, .. } = round;
+            let ConversionAttempt { attempt, skips, .. } = round;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
             memory_pool.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_news =
@@ -130,7 +137,7 @@ impl Attempt {
 }
 
 /// The conversion of one attempt.
-struct Round {
+struct ConversionAttempt {
     format: Format,
     /// The memory pool of the consumer.
     memory: MemoryPool,
@@ -154,7 +161,7 @@ struct Skip {
     is_at_end: bool,
 }
 
-impl Round {
+impl ConversionAttempt {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
         let is_scarce = !self.memory.has_headroom(SCARCE_LEN_MAX);

@@ -73,10 +73,10 @@ impl Api for FetchRequest {
 
     /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
     /// consumer's topics as they are read.
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             true => Ok(()),
-            false => gate.permissions.require(
+            false => authorization.permissions.require(
                 Operation::ClusterAction,
                 ResourceType::Cluster,
                 CLUSTER_NAME,
@@ -191,7 +191,7 @@ struct Attempt {
 }
 
 /// An attempt in progress.
-struct Visits<'a> {
+struct AttemptState<'a> {
     topics: &'a Topics,
     image: &'a Image,
     pass: FetchPass,
@@ -249,7 +249,7 @@ impl FetchContext {
 
     fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
         let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
-        let mut visits = Visits {
+        let mut visits = AttemptState {
             topics: &topics,
             image: &image,
             pass: FetchPass::new(self.limits_within(affordable_bytes)),
@@ -279,7 +279,7 @@ impl FetchContext {
                 PassId::default()
             }
         };
-        let Visits { pass, results, pauses, has_revoked, .. } = visits;
+        let AttemptState { pass, results, pauses, has_revoked, .. } = visits;
         self.broker.metrics.totals.fetch_visits.add(results.len() as u64);
         let needs_store = pass.is_empty() && results.iter().any(|it| it.arrival().is_some());
         Attempt {
@@ -320,7 +320,7 @@ impl FetchContext {
     /// Authorizes, finds and reads one partition.
     fn visit(
         &mut self,
-        visits: &mut Visits<'_>,
+        visits: &mut AttemptState<'_>,
         (key, wanted): (Key, &PartitionRequest),
         subscription: Option<Subscription<'_>>,
     ) {

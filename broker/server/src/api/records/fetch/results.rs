@@ -13,7 +13,7 @@ use storage::segment::txn_index::AbortedTransaction;
 
 use crate::api::records::fetch_sessions::Key;
 use crate::logs::hosted::HostedPartition;
-use crate::logs::remote::cache::Arrival;
+use crate::logs::remote::cache::LoadCompletion;
 use crate::logs::{Partitions, reads};
 use crate::scheduling::Reservation;
 
@@ -42,7 +42,7 @@ pub(super) struct Records {
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) cold: Option<Box<ReadPlan>>,
     /// Set if the records are on their way from the store.
-    pub(super) arrival: Option<Arrival>,
+    pub(super) arrival: Option<LoadCompletion>,
     /// Pays for the records until the response is built. The connection pays from then on.
     pub(super) memory: Option<Reservation>,
 }
@@ -56,7 +56,7 @@ impl PartitionResult {
         self.outcome.as_ref().is_ok_and(|records| !records.bytes.is_empty())
     }
 
-    pub(super) fn arrival(&self) -> Option<&Arrival> {
+    pub(super) fn arrival(&self) -> Option<&LoadCompletion> {
         self.outcome.as_ref().ok()?.arrival.as_ref()
     }
 

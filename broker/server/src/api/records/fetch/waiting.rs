@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout_at};
 use super::results::{PartitionResult, Records};
 use super::{Attempt, FetchContext};
 use crate::logs::hosted::HostedPartition;
-use crate::logs::remote::cache::Arrival;
+use crate::logs::remote::cache::LoadCompletion;
 use crate::logs::signal::Signal;
 
 impl FetchContext {
@@ -28,7 +28,7 @@ impl FetchContext {
         tokio::select! {
             biased;
             has_time = self.wait_for_partitions(attempt, deadline) => has_time,
-            () = Box::pin(Arrival::first_of(arrivals)) => true,
+            () = Box::pin(LoadCompletion::first_of(arrivals)) => true,
         }
     }
 

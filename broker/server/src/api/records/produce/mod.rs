@@ -19,7 +19,7 @@ use bytes::Bytes;
 use engine::controller::check_not_registry_topic;
 use engine::machine::MarkerCursor;
 use engine::metadata::{ProducerIds, QuotaKey, TopicRef};
-use engine::partition::{Lease, Silence};
+use engine::partition::{Lease, UnreachableNodes};
 use engine::txn::TransactionalId;
 use protocol::Acks;
 use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
@@ -59,18 +59,25 @@ impl Api for ProduceRequest {
         Stage::Ready(response)
     }
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+    fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         if let Some(id) = &self.transactional_id {
-            gate.permissions.require(Operation::Write, ResourceType::TransactionalId, id)?;
+            authorization.permissions.require(
+                Operation::Write,
+                ResourceType::TransactionalId,
+                id,
+            )?;
         }
         let check = |permissions: &Permissions, topic: &TopicProduceData| {
             permissions.require_topic(Operation::Write, &topic.name, topic.topic_id)
         };
         if self.acks == 0 {
             // There is no response in which to report per-topic errors.
-            return self.topic_data.iter().try_for_each(|topic| check(gate.permissions, topic));
+            return self
+                .topic_data
+                .iter()
+                .try_for_each(|topic| check(authorization.permissions, topic));
         }
-        gate.each(self, |request| &mut request.topic_data, check);
+        authorization.each(self, |request| &mut request.topic_data, check);
         Ok(())
     }
 
@@ -163,7 +170,7 @@ struct ProduceContext {
     acks: Option<Acks>,
     lease: Lease,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if records wait for replicas.
-    silence: OnceLock<Silence>,
+    silence: OnceLock<UnreachableNodes>,
     /// The maximum time to wait for the replicas to acknowledge the records.
     timeout: Duration,
     /// The transactional id, if the records belong to a transaction.

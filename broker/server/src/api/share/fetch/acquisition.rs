@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use config::GroupSettings;
 use engine::partition::Offsets;
-use engine::share::{Acquired, Demand, Key};
+use engine::share::{AcquireRequest, Acquired, Key};
 use protocol::ErrorCode;
 use protocol::acl::ResourceType;
 use protocol::ids::Offset;
@@ -24,7 +24,7 @@ use crate::api::records::resources::affordable_bytes;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
-use crate::logs::remote::cache::{Arrival, NotRead};
+use crate::logs::remote::cache::{LoadCompletion, NotRead};
 use crate::queues::notifier::Notifier;
 use crate::queues::partition::{Attachment, SharePartition, State, isolation};
 use crate::queues::sessions::{Place, Session};
@@ -81,14 +81,14 @@ pub(super) struct Acquisition {
     oversize: Option<OversizePermit>,
     notifier: Arc<Notifier>,
     /// The records that are on their way from the store. They are acquired only when they have arrived.
-    arrivals: Vec<Arrival>,
+    arrivals: Vec<LoadCompletion>,
     /// The partitions, in the order in which they are read.
     queue_slots: Vec<(Place, Result<QueueSlot, ErrorCode>)>,
     /// The number of records that the member has asked for, and the number that it may take although others wait.
     records_max: i64,
     quick_records: i64,
     /// The records and bytes that the response still has room for.
-    demand: Demand,
+    demand: AcquireRequest,
     bytes_left: usize,
     bytes_min: usize,
     deadline: Instant,
@@ -127,7 +127,11 @@ impl Acquisition {
             queue_slots: Vec::new(),
             records_max: request.max_records.into(),
             quick_records,
-            demand: Demand { member: Arc::clone(&session.holder), records: 0, has_others: false },
+            demand: AcquireRequest {
+                member: Arc::clone(&session.holder),
+                records: 0,
+                has_others: false,
+            },
             bytes_left: usize::try_from(request.max_bytes).unwrap_or(0).min(limit),
             bytes_min: usize::try_from(request.min_bytes.min(request.max_bytes))
                 .unwrap_or(0)
@@ -225,7 +229,7 @@ impl Acquisition {
                 self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
             }
             let is_empty = self.arrivals.is_empty();
-            let arrival = Box::pin(Arrival::first_of(std::mem::take(&mut self.arrivals)));
+            let arrival = Box::pin(LoadCompletion::first_of(std::mem::take(&mut self.arrivals)));
             tokio::select! {
                 biased;
                 _ = timeout_at(wake_at.min(self.deadline), self.notifier.0.notified()) => {}

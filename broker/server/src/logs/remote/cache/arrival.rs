@@ -14,9 +14,9 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The end of a load, whether or not it succeeds. The default is a short pause.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Arrival(Option<Shared<Receiver<()>>>);
+pub(crate) struct LoadCompletion(Option<Shared<Receiver<()>>>);
 
-impl Arrival {
+impl LoadCompletion {
     /// Returns an arrival that happens when the sender is dropped.
     pub(super) fn announce() -> (Sender<()>, Self) {
         let (sender, receiver) = oneshot::channel();

@@ -28,7 +28,7 @@ const QUEUED_MAX: usize = 512;
 #[derive(Debug)]
 pub(super) struct Inventory<K, V> {
     items: BTreeMap<K, Item<V>>,
-    holders: BTreeMap<Tenant, Holder<K>>,
+    holders: BTreeMap<Tenant, TenantItems<K>>,
     /// The memory of the items that are loading or ready.
     used: usize,
     queued: usize,
@@ -39,7 +39,7 @@ pub(super) struct Inventory<K, V> {
 
 /// The interest of readers in an item. Items with a lesser one are evicted first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Claim {
+pub(super) enum Priority {
     /// Its last reader has gone beyond it.
     Passed,
     /// A reader will probably need it.
@@ -63,7 +63,7 @@ struct Item<V> {
     owner: Tenant,
     bytes: usize,
     stage: Stage,
-    claim: Claim,
+    claim: Priority,
     claimed_at: Instant,
     /// Its place in the queue.
     number: u64,
@@ -78,9 +78,9 @@ enum Stage {
 
 /// The items of a tenant.
 #[derive(Debug)]
-struct Holder<K> {
+struct TenantItems<K> {
     items: usize,
-    queued: BTreeSet<(Reverse<Claim>, u64, K)>,
+    queued: BTreeSet<(Reverse<Priority>, u64, K)>,
     /// The ready items for each claim, oldest first.
     ready: [BTreeSet<(Instant, K)>; 4],
     /// The memory that counts against its share.
@@ -134,10 +134,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         &mut self,
         (key, value, bytes): (K, V, usize),
         tenant: &Tenant,
-        claim: Claim,
+        claim: Priority,
         now: Instant,
     ) {
-        let limit = if claim == Claim::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
+        let limit = if claim == Priority::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
         if self.queued_by(tenant) < limit && !self.items.contains_key(&key) {
             self.steps += 1;
             let (owner, stage, number) = (tenant.clone(), Stage::Queued, self.steps);
@@ -146,23 +146,23 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     }
 
     /// Notes a tenant's interest in an item.
-    pub(super) fn claim(&mut self, key: K, tenant: &Tenant, claim: Claim, now: Instant) {
+    pub(super) fn claim(&mut self, key: K, tenant: &Tenant, claim: Priority, now: Instant) {
         let Some(item) = self.items.get(&key) else { return };
         // Read-ahead must not prolong the protection of an item that nobody collects.
-        if claim == Claim::Ahead && item.claim == Claim::Awaited {
+        if claim == Priority::Ahead && item.claim == Priority::Awaited {
             return;
         }
         // A reader must not wait in the long queue of another tenant.
         let takes_over = match item.stage {
             Stage::Queued => self.queued_by(tenant) + 1 < self.queued_by(&item.owner),
-            Stage::Loading | Stage::Ready => item.claim == Claim::Passed,
+            Stage::Loading | Stage::Ready => item.claim == Priority::Passed,
         };
         self.change(key, |item| {
             item.claimed_at = now;
             item.claim = match (claim, item.stage) {
-                (Claim::Ahead, _) => item.claim.max(claim),
+                (Priority::Ahead, _) => item.claim.max(claim),
                 (_, Stage::Ready) => claim,
-                (_, Stage::Queued | Stage::Loading) => Claim::Awaited,
+                (_, Stage::Queued | Stage::Loading) => Priority::Awaited,
             };
             if takes_over {
                 item.owner = tenant.clone();
@@ -175,10 +175,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         if self.queued == 0 || self.loading >= LOADS_MAX {
             return None;
         }
-        let first_of = |holder: &Holder<K>| Some((holder.turn, holder.queued.first()?.2));
+        let first_of = |holder: &TenantItems<K>| Some((holder.turn, holder.queued.first()?.2));
         for (_, key) in BTreeSet::from_iter(self.holders.values().filter_map(first_of)) {
             let Item { owner, bytes, claim, .. } = &self.items[&key];
-            let (owner, bytes, is_awaited) = (owner.clone(), *bytes, *claim == Claim::Awaited);
+            let (owner, bytes, is_awaited) = (owner.clone(), *bytes, *claim == Priority::Awaited);
             match self.make_room((&owner, bytes, is_awaited), limits, now) {
                 EvictionOutcome::Made => {}
                 EvictionOutcome::Refused => continue,
@@ -251,7 +251,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     }
 
     fn oldest_passed(&self) -> Option<(Instant, K)> {
-        self.holders.values().filter_map(|holder| holder.oldest(Claim::Passed)).min()
+        self.holders.values().filter_map(|holder| holder.oldest(Priority::Passed)).min()
     }
 
     fn queued_by(&self, tenant: &Tenant) -> usize {
@@ -266,7 +266,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     }
 
     fn link(&mut self, key: K, item: Item<V>) {
-        let holder = self.holders.entry(item.owner.clone()).or_insert_with(Holder::new);
+        let holder = self.holders.entry(item.owner.clone()).or_insert_with(TenantItems::new);
         holder.items += 1;
         holder.held += item.held_bytes();
         self.used += item.used_bytes();
@@ -314,28 +314,28 @@ impl<V> Item<V> {
     }
 
     fn held_bytes(&self) -> usize {
-        if self.claim == Claim::Passed { 0 } else { self.used_bytes() }
+        if self.claim == Priority::Passed { 0 } else { self.used_bytes() }
     }
 }
 
-impl<K: Copy + Ord> Holder<K> {
+impl<K: Copy + Ord> TenantItems<K> {
     fn new() -> Self {
         Self { items: 0, queued: BTreeSet::new(), ready: Default::default(), held: 0, turn: 0 }
     }
 
-    fn oldest(&self, claim: Claim) -> Option<(Instant, K)> {
+    fn oldest(&self, claim: Priority) -> Option<(Instant, K)> {
         self.ready[claim as usize].first().copied()
     }
 
     /// Returns the oldest item whose claim has lapsed.
     fn stale(&self, now: Instant) -> Option<(Instant, K)> {
-        let claims = [Claim::Ahead, Claim::Read, Claim::Awaited].into_iter();
+        let claims = [Priority::Ahead, Priority::Read, Priority::Awaited].into_iter();
         claims.filter_map(|claim| self.oldest(claim)).min().filter(|(at, _)| now.since(*at) >= HOLD)
     }
 
     /// Returns an item that no reader waits for.
     fn least_needed(&self) -> Option<(Instant, K)> {
-        self.oldest(Claim::Ahead).or_else(|| self.oldest(Claim::Read))
+        self.oldest(Priority::Ahead).or_else(|| self.oldest(Priority::Read))
     }
 }
 
@@ -354,13 +354,13 @@ mod tests {
     }
 
     impl Small {
-        fn request(&mut self, user: &str, claim: Claim, keys: impl IntoIterator<Item = u32>) {
+        fn request(&mut self, user: &str, claim: Priority, keys: impl IntoIterator<Item = u32>) {
             for key in keys {
                 self.0.request((key, (), 10), &tenant(user), claim, START);
             }
         }
 
-        fn claim(&mut self, user: &str, claim: Claim, key: u32) {
+        fn claim(&mut self, user: &str, claim: Priority, key: u32) {
             self.0.claim(key, &tenant(user), claim, START);
         }
 
@@ -379,10 +379,10 @@ mod tests {
     #[test]
     fn an_item_is_loaded_once_and_stays_until_its_reader_has_come() {
         let mut cache = Small::default();
-        cache.request("ada", Claim::Awaited, [0, 0, 1, 2, 3, 4, 5]);
+        cache.request("ada", Priority::Awaited, [0, 0, 1, 2, 3, 4, 5]);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
-        cache.claim("ada", Claim::Read, 2);
+        cache.claim("ada", Priority::Read, 2);
         assert_eq!(cache.load(40, START), [4]);
         assert_eq!(cache.load(40, Instant(HOLD)), [5]);
     }
@@ -390,11 +390,11 @@ mod tests {
     #[test]
     fn passed_items_go_first_and_read_ahead_evicts_no_others() {
         let mut cache = Small::default();
-        cache.request("ada", Claim::Ahead, 0..6);
+        cache.request("ada", Priority::Ahead, 0..6);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
-        cache.claim("ada", Claim::Passed, 1);
-        cache.request("ada", Claim::Awaited, [9]);
+        cache.claim("ada", Priority::Passed, 1);
+        cache.request("ada", Priority::Awaited, [9]);
         assert_eq!(cache.load(40, START), [9]);
         assert_eq!(Vec::from_iter(cache.0.range(0..=3).map(|(key, ())| key)), [0, 2, 3]);
     }
@@ -403,9 +403,9 @@ mod tests {
     fn passed_items_leave_half_of_the_cache_free() {
         let mut cache = Small::default();
         for key in 0..10 {
-            cache.request("ada", Claim::Awaited, [key]);
+            cache.request("ada", Priority::Awaited, [key]);
             assert_eq!(cache.load(40, START), [key]);
-            cache.claim("ada", Claim::Passed, key);
+            cache.claim("ada", Priority::Passed, key);
         }
         assert_eq!(Vec::from_iter(cache.0.range(0..=9).map(|(key, ())| key)), [8, 9]);
     }
@@ -413,29 +413,29 @@ mod tests {
     #[test]
     fn tenants_take_turns_within_their_shares() {
         let mut cache = Small::default();
-        cache.request("eve", Claim::Awaited, 0..100);
-        cache.request("ada", Claim::Awaited, [100]);
-        cache.claim("ada", Claim::Awaited, 99);
+        cache.request("eve", Priority::Awaited, 0..100);
+        cache.request("ada", Priority::Awaited, [100]);
+        cache.claim("ada", Priority::Awaited, 99);
         assert_eq!(cache.load(20, START), [0, 99, 1, 100]);
-        cache.claim("ada", Claim::Read, 99);
+        cache.claim("ada", Priority::Read, 99);
         assert!(cache.load(20, START).is_empty(), "eve has her share");
     }
 
     #[test]
     fn a_tenant_beyond_its_share_gives_way() {
         let mut cache = Small::default();
-        cache.request("eve", Claim::Ahead, 0..4);
+        cache.request("eve", Priority::Ahead, 0..4);
         cache.load(40, START);
-        cache.request("ada", Claim::Ahead, 10..14);
+        cache.request("ada", Priority::Ahead, 10..14);
         assert_eq!(cache.load(20, START), [10, 11]);
     }
 
     #[test]
     fn an_item_that_exceeds_the_capacity_is_loaded_alone() {
         let mut cache = Small::default();
-        cache.request("ada", Claim::Ahead, 0..2);
+        cache.request("ada", Priority::Ahead, 0..2);
         cache.load(20, START);
-        cache.0.request((9, (), 100), &tenant("bob"), Claim::Awaited, START);
+        cache.0.request((9, (), 100), &tenant("bob"), Priority::Awaited, START);
         let limits = Limits { capacity: 40, share: 20 };
         assert_eq!(cache.0.start_next(limits, START), Some((9, 100)));
         assert_eq!(cache.0.used_bytes(), 100);
@@ -444,7 +444,7 @@ mod tests {
     #[test]
     fn the_queue_is_bounded_and_nothing_outlasts_its_readers() {
         let mut cache = Small::default();
-        cache.request("eve", Claim::Awaited, 0..10_000);
+        cache.request("eve", Priority::Awaited, 0..10_000);
         assert_eq!(cache.0.queued, QUEUED_MAX);
         cache.load(40, START);
         cache.0.expire(Instant(HOLD), |()| false);

@@ -13,10 +13,10 @@ use protocol::ids::Offset;
 use storage::remote::{EpochRangeId, RemoteSegmentIndex, RemoteSegmentName};
 
 use super::chunk::{CachedChunk, Extent};
-use super::inventory::{Claim, Inventory};
+use super::inventory::{Inventory, Priority};
 use super::loader::Load;
 use super::streams::Window;
-use super::{Arrival, NotRead};
+use super::{LoadCompletion, NotRead};
 use crate::logs::hosted;
 use crate::scheduling::Tenant;
 
@@ -49,7 +49,7 @@ pub(super) enum Content {
     /// Replacing this wakes the readers.
     Pending {
         load: Box<Load>,
-        arrival: Arrival,
+        arrival: LoadCompletion,
         _sender: Sender<()>,
     },
     Index(Arc<RemoteSegmentIndex>),
@@ -80,7 +80,7 @@ impl Lookup<'_> {
     ) -> Result<(Key, Arc<CachedChunk>), NotRead> {
         let mut at = from;
         loop {
-            let key = self.locate(name, at, Claim::Awaited);
+            let key = self.locate(name, at, Priority::Awaited);
             let Some(Slot { extent: Some(extent), content: Content::CachedChunk(chunk) }) =
                 self.inventory.get(key)
             else {
@@ -89,7 +89,7 @@ impl Lookup<'_> {
             // The offset may lie in a gap after the last batch. The last chunk of a remote segment has no such gap.
             let chunk = Arc::clone(chunk);
             at = extent.offsets.end;
-            self.claim(key, Claim::Read);
+            self.claim(key, Priority::Read);
             if chunk.end() > from {
                 return Ok((key, chunk));
             }
@@ -101,7 +101,7 @@ impl Lookup<'_> {
         &mut self,
         name: &RemoteSegmentName,
     ) -> Result<Arc<RemoteSegmentIndex>, NotRead> {
-        self.take_index(name, Claim::Awaited).ok_or_else(|| self.wait_for(Key::new(name, None)))
+        self.take_index(name, Priority::Awaited).ok_or_else(|| self.wait_for(Key::new(name, None)))
     }
 
     /// Asks for the chunks after the one that a plan reads, as far as the window allows.
@@ -115,8 +115,8 @@ impl Lookup<'_> {
                 if chunks > RemotePlan::AHEAD_MAX || (chunks > 0 && !fits) {
                     break 'remote_segments;
                 }
-                let key = self.locate(&name, at, Claim::Ahead);
-                self.claim(key, Claim::Ahead);
+                let key = self.locate(&name, at, Priority::Ahead);
+                self.claim(key, Priority::Ahead);
                 let Some(Slot { extent: Some(extent), .. }) = self.inventory.get(key) else {
                     break 'remote_segments;
                 };
@@ -132,14 +132,14 @@ impl Lookup<'_> {
                 break;
             }
             if name.remote_segment.bytes > chunk_bytes && !self.has_whole(&name) {
-                self.take_index(&name, Claim::Ahead);
+                self.take_index(&name, Priority::Ahead);
             }
             distance += name.remote_segment.bytes;
         }
     }
 
     /// Returns the key of the chunk with an offset, or of the index if that is needed first. Asks for the item if it is absent.
-    fn locate(&mut self, name: &RemoteSegmentName, at: Offset, claim: Claim) -> Key {
+    fn locate(&mut self, name: &RemoteSegmentName, at: Offset, claim: Priority) -> Key {
         let [index_key, here, last] =
             [None, Some(at), Some(name.remote_segment.end)].map(|it| Key::new(name, it));
         let before = self.inventory.range(index_key..=here).next_back();
@@ -169,16 +169,16 @@ impl Lookup<'_> {
     fn take_index(
         &mut self,
         name: &RemoteSegmentName,
-        claim: Claim,
+        claim: Priority,
     ) -> Option<Arc<RemoteSegmentIndex>> {
         let key = Key::new(name, None);
         match self.inventory.get(key).map(|slot| &slot.content) {
             Some(Content::Index(index)) => {
                 let index = Arc::clone(index);
-                self.claim(key, Claim::Read);
+                self.claim(key, Priority::Read);
                 return Some(index);
             }
-            Some(_) => self.claim(key, Claim::Ahead),
+            Some(_) => self.claim(key, Priority::Ahead),
             None => {
                 self.request(Load::Index(*name), claim);
             }
@@ -192,16 +192,16 @@ impl Lookup<'_> {
             Some(Content::Failed(_)) => return NotRead::Failed(ErrorCode::KafkaStorageError),
             Some(Content::Pending { arrival, .. }) => arrival.clone(),
             // The tenant's queue is full.
-            _ => Arrival::default(),
+            _ => LoadCompletion::default(),
         };
-        self.claim(key, Claim::Awaited);
+        self.claim(key, Priority::Awaited);
         NotRead::Pending(arrival)
     }
 
-    fn request(&mut self, load: Load, claim: Claim) -> Key {
+    fn request(&mut self, load: Load, claim: Priority) -> Key {
         let (extent, bytes) = (load.extent(), load.expected_bytes());
         let key = Key::new(load.name(), extent.as_ref().map(|it| it.offsets.start));
-        let (_sender, arrival) = Arrival::announce();
+        let (_sender, arrival) = LoadCompletion::announce();
         let content = Content::Pending { load: Box::new(load), arrival, _sender };
         self.inventory.request(
             (key, Slot { extent, content }, bytes),
@@ -212,7 +212,7 @@ impl Lookup<'_> {
         key
     }
 
-    fn claim(&mut self, key: Key, claim: Claim) {
+    fn claim(&mut self, key: Key, claim: Priority) {
         self.inventory.claim(key, self.tenant, claim, self.now);
     }
 }

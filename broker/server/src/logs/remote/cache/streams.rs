@@ -44,7 +44,7 @@ struct Stream {
 
 /// The standing of a stream.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pace {
+pub(super) struct StreamActivity {
     earned: usize,
     /// The number of streams of its tenant.
     streams: usize,
@@ -65,14 +65,20 @@ impl Streams {
     }
 
     /// Notes an attempt to read, which continues a stream or begins one.
-    pub(super) fn visit(&mut self, tenant: &Tenant, of: Key, from: Offset, now: Instant) -> Pace {
+    pub(super) fn visit(
+        &mut self,
+        tenant: &Tenant,
+        of: Key,
+        from: Offset,
+        now: Instant,
+    ) -> StreamActivity {
         let streams = self.0.entry(tenant.clone()).or_default();
         let new = Stream { from, earned: 0, is_sequential: false, used_at: now };
         let (next, stream) = take(streams, of, from).unwrap_or((from, new));
         if streams.len() < STREAMS_MAX {
             streams.insert((of, next), Stream { used_at: now, ..stream });
         }
-        Pace { earned: stream.earned, streams: streams.len() }
+        StreamActivity { earned: stream.earned, streams: streams.len() }
     }
 
     /// Notes that a stream has got these offsets. Only new ones earn anything.
@@ -116,7 +122,7 @@ fn take(streams: &mut ByPlace, of: Key, from: Offset) -> Option<(Offset, Stream)
     Some((next, streams.remove(&(of, next))?))
 }
 
-impl Pace {
+impl StreamActivity {
     /// Returns the window for a read of `wanted` bytes, by a tenant that may hold `share` bytes.
     pub(super) fn window(self, share: usize, wanted: usize) -> Window {
         // A quarter is left for indexes, and for chunks that end with a large batch.

@@ -29,10 +29,10 @@ const CONFIRMATION_VALIDITY: Duration = Duration::from_secs(30);
 
 /// The facts that a leader remembers between two examinations. A follower has them only for a repair. No other lock is taken under its own.
 #[derive(Debug, Default)]
-pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<Notes>>>);
+pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<ProgressState>>>);
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Notes {
+struct ProgressState {
     first_seen: Option<FirstSeen>,
     /// The first pending offset in a leader epoch, and its position in its segment.
     position: Option<((LeaderEpoch, Offset), u64)>,
@@ -76,7 +76,7 @@ struct FirstSeen {
 
 /// The result of an examination.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Verdict {
+pub(super) enum UploadDecision {
     /// No remote segment is due before the partition changes.
     Nothing,
     /// No remote segment is due for this long, unless the partition changes.
@@ -148,7 +148,7 @@ impl UploadProgress {
         }
     }
 
-    fn with<T>(&self, work: impl FnOnce(&mut Notes) -> T) -> T {
+    fn with<T>(&self, work: impl FnOnce(&mut ProgressState) -> T) -> T {
         let mut notes = self.0.lock();
         work(notes.get_or_insert_default().as_mut())
     }
@@ -168,20 +168,27 @@ impl HostedPartition {
 
 impl Partitions {
     /// Decides whether a remote segment is due. Blocks, but reads files only for new pending records and for a remote segment that may be due.
-    pub(super) fn examine_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> Verdict {
+    pub(super) fn examine_upload(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+    ) -> UploadDecision {
         let pause = rest_of(READ_PAUSE, hosted.upload.with(|notes| notes.failed_at));
         if !pause.is_zero() {
-            return Verdict::Wait(pause);
+            return UploadDecision::Wait(pause);
         }
         if !self.dirs[hosted.log_dir()].is_responsive() {
-            return Verdict::Wait(READ_PAUSE);
+            return UploadDecision::Wait(READ_PAUSE);
         }
-        let verdict = self.judge_upload(hosted, config).unwrap_or(Verdict::Wait(READ_PAUSE));
-        match (verdict, self.purge_obsolete_values(hosted, config)) {
-            (_, Some(Duration::ZERO)) => Verdict::Wait(Duration::ZERO),
-            (Verdict::Nothing, Some(copy)) => Verdict::Wait(copy),
-            (Verdict::Wait(remote_segment), Some(copy)) => Verdict::Wait(remote_segment.min(copy)),
-            _ => verdict,
+        let decision =
+            self.judge_upload(hosted, config).unwrap_or(UploadDecision::Wait(READ_PAUSE));
+        match (decision, self.purge_obsolete_values(hosted, config)) {
+            (_, Some(Duration::ZERO)) => UploadDecision::Wait(Duration::ZERO),
+            (UploadDecision::Nothing, Some(copy)) => UploadDecision::Wait(copy),
+            (UploadDecision::Wait(remote_segment), Some(copy)) => {
+                UploadDecision::Wait(remote_segment.min(copy))
+            }
+            _ => decision,
         }
     }
 
@@ -215,7 +222,11 @@ impl Partitions {
         Some(wait.min(PendingRecords::AGE_MAX))
     }
 
-    fn judge_upload(&self, hosted: &HostedPartition, config: &TopicConfig) -> io::Result<Verdict> {
+    fn judge_upload(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+    ) -> io::Result<UploadDecision> {
         let mut partition =
             hosted.lock_briefly().map_err(|code| io::Error::other(code.to_string()))?;
         if config.cleanup_policy.compact && self.backs_up(hosted, config) {
@@ -225,7 +236,7 @@ impl Partitions {
             partition.next_upload().filter(|_| is_uploaded(&hosted.id.topic, config))
         else {
             hosted.upload.with(|notes| notes.lag_bytes = 0);
-            return Ok(Verdict::Nothing);
+            return Ok(UploadDecision::Nothing);
         };
         let Upload { epoch, from, up_to, .. } = upload;
         let notes = hosted.upload.with(|notes| *notes);
@@ -267,11 +278,15 @@ impl Partitions {
             if upload.is_repeated { Duration::ZERO } else { wait }
         };
         if !wait_for(lag_bytes).is_zero() {
-            return Ok(Verdict::Wait(wait_for(lag_bytes)));
+            return Ok(UploadDecision::Wait(wait_for(lag_bytes)));
         }
         // An open transaction or a slow follower may hold back most of the lag.
         let bytes = last.position().map_or(size, |it| last.whole_bytes + it).saturating_sub(before);
         let wait = wait_for(bytes);
-        Ok(if wait.is_zero() { Verdict::Due { upload, bytes } } else { Verdict::Wait(wait) })
+        Ok(if wait.is_zero() {
+            UploadDecision::Due { upload, bytes }
+        } else {
+            UploadDecision::Wait(wait)
+        })
     }
 }

@@ -15,7 +15,7 @@ use storage::remote::{
     EpochRangeId, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName, verified_batches,
 };
 
-use super::progress::Verdict;
+use super::progress::UploadDecision;
 use super::{TICK, Uploader};
 use crate::logs::Partitions;
 use crate::logs::damage::read_checks::ReadVerification;
@@ -67,8 +67,8 @@ async fn work(uploader: &Uploader) {
         }
         let Some((hosted, config)) = partitions.hosted_with_config(claim.key) else { continue };
         let held = Arc::clone(&hosted);
-        let verdict = partitions.blocking(move |it| it.examine_upload(&held, &config)).await;
-        if let Ok(Verdict::Due { upload, bytes }) = verdict {
+        let decision = partitions.blocking(move |it| it.examine_upload(&held, &config)).await;
+        if let Ok(UploadDecision::Due { upload, bytes }) = decision {
             uploader.transfer(&hosted, &upload, bytes).await;
             claim.requeue();
         } else {

@@ -1,4 +1,4 @@
-//! The header: the title, the verdict, and a caveat about the figures.
+//! The header: the title, the health report, and a caveat about the figures.
 
 use client::health::Severity;
 use client::untrusted::printable;
@@ -65,21 +65,22 @@ pub(super) fn caveat(app: &App, width: usize) -> Vec<Line<'static>> {
 }
 
 /// Returns the headline, its advice, and the number of further findings. The page of an item leaves out the advice.
-pub(super) fn verdict(app: &App, width: usize) -> Vec<Line<'static>> {
-    let Some(verdict) = &app.facts.verdict else {
+pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
+    let Some(health_report) = &app.facts.health_report else {
         let is_connected = app.facts.has_answered(Source::Clients);
         return vec![Line::styled(
             if is_connected { "Checking the pipelines…" } else { "Connecting…" },
             DIM,
         )];
     };
-    let problem = verdict.findings.first().filter(|it| it.severity > Severity::Notice);
-    let is_current = [Source::Clients, Source::Verdict].map(|it| app.facts.is_current(it, app.now));
+    let problem = health_report.findings.first().filter(|it| it.severity > Severity::Notice);
+    let is_current =
+        [Source::Clients, Source::HealthReport].map(|it| app.facts.is_current(it, app.now));
     let (tone, headline) = match is_current {
         [true, true] => {
-            (problem.map_or(Tone::Good, |it| tone(it.severity)), verdict.headline().into())
+            (problem.map_or(Tone::Good, |it| tone(it.severity)), health_report.headline().into())
         }
-        _ => (Tone::Quiet, format!("Last verdict: {}", verdict.headline())),
+        _ => (Tone::Quiet, format!("Last verdict: {}", health_report.headline())),
     };
     let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };
     let mut lines = marked(&mark(tone), wrap_within(words(&headline, emphasis), width, 2));
@@ -87,7 +88,7 @@ pub(super) fn verdict(app: &App, width: usize) -> Vec<Line<'static>> {
         let advice = wrap_within(words(&problem.advice, Style::new()), width - 2, 2);
         lines.extend(marked(&Span::raw("  "), advice));
     }
-    let more = verdict.findings.len() - usize::from(problem.is_some());
+    let more = health_report.findings.len() - usize::from(problem.is_some());
     if more > 0 {
         let count = counted(more, if problem.is_some() { "more finding" } else { "notice" });
         let hint = Span::styled(format!("  {count}: press v"), DIM);

@@ -47,7 +47,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &mut App) {
         app.mode = Mode::Reading(overlay, overlay::draw(frame, area, app, overlay, scroll));
         return;
     }
-    put(frame, &mut area, header::verdict(app, width));
+    put(frame, &mut area, header::health_report(app, width));
     if app.page.subject != Item::Cluster {
         put(frame, &mut area, summary::lines(app, width));
     }

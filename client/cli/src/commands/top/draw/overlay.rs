@@ -1,4 +1,4 @@
-//! The texts that cover the page: the help, and all findings of the verdict.
+//! The texts that cover the page: the help, and all findings of the health report.
 
 use client::health::Severity;
 use ratatui::Frame;
@@ -80,7 +80,7 @@ fn definitions(terms: &[(&str, &str)], style: Style, width: usize) -> Vec<Line<'
 }
 
 fn findings(app: &App, width: usize) -> Vec<Line<'static>> {
-    let Some(verdict) = &app.facts.verdict else {
+    let Some(health_report) = &app.facts.health_report else {
         return vec![Line::styled("There is no verdict yet.", DIM)];
     };
     let statement = |tone: Tone, text: &str| {
@@ -88,10 +88,10 @@ fn findings(app: &App, width: usize) -> Vec<Line<'static>> {
         marked(&mark(tone), wrap(words(text, emphasis), width))
     };
     let mut paragraphs = Vec::new();
-    if verdict.severity() <= Some(Severity::Notice) {
-        paragraphs.push(statement(Tone::Good, &verdict.summary));
+    if health_report.severity() <= Some(Severity::Notice) {
+        paragraphs.push(statement(Tone::Good, &health_report.summary));
     }
-    for finding in &verdict.findings {
+    for finding in &health_report.findings {
         let advice = marked(&Span::raw("  "), wrap(words(&finding.advice, Style::new()), width));
         paragraphs.push([statement(tone(finding.severity), &finding.cause), advice].concat());
     }

@@ -13,14 +13,14 @@ use std::time::Duration;
 use client::admin::Admin;
 use client::cluster::{Cluster, ClusterOptions};
 use client::error::Error;
-use client::health::Verdict;
+use client::health::HealthReport;
 use protocol::extension::ListClients;
 use tokio::sync::{mpsc, watch};
 
 pub(super) use self::clients::{ClientName, Clients};
 pub(super) use self::groups::{Group, Groups};
 pub(super) use self::partitions::{Partition, Partitions};
-use crate::commands::verdict::verdict;
+use crate::commands::health_report::health_report;
 
 /// The average rate at which one source may list items.
 const ITEMS_PER_SECOND: f64 = 2_500.0;
@@ -28,8 +28,8 @@ const ITEMS_PER_SECOND: f64 = 2_500.0;
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// The highest cost of a source that is asked even while it is hidden, so that its history has no gaps.
 const HIDDEN_COST_MAX: usize = 2_000;
-/// The shortest pause between two verdicts.
-const VERDICT_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The shortest pause between two health reports.
+const HEALTH_PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The part of `--timeout` after which a broker counts as lost: 5 seconds by default.
 const TIMEOUT_DIVISOR: u32 = 6;
 
@@ -48,7 +48,7 @@ pub(super) enum Source {
     Clients,
     Partitions,
     Groups,
-    Verdict,
+    HealthReport,
 }
 
 impl Source {
@@ -80,7 +80,7 @@ pub(super) enum Answer {
     Clients(Clients),
     Partitions(Partitions),
     Groups(Groups),
-    Verdict(Verdict),
+    HealthReport(HealthReport),
 }
 
 impl Poller {
@@ -113,8 +113,8 @@ impl Poller {
                 let interest = self.interest.borrow().clone();
                 groups.ask(admin, &interest).await.map(Answer::Groups)
             })),
-            Box::pin(self.repeat(Source::Verdict, async |admin| {
-                Ok(Answer::Verdict(Box::pin(verdict(admin)).await))
+            Box::pin(self.repeat(Source::HealthReport, async |admin| {
+                Ok(Answer::HealthReport(Box::pin(health_report(admin)).await))
             })),
         );
         Error::Closed
@@ -146,9 +146,9 @@ impl Poller {
             Answer::Clients(clients) => clients.cost(),
             Answer::Partitions(partitions) => partitions.all.len(),
             Answer::Groups(groups) => groups.cost(),
-            // The verdict looks at everything that the other sources list.
-            Answer::Verdict(_) => {
-                self.costs[..Source::Verdict as usize].iter().map(Cell::get).sum()
+            // The health report looks at everything that the other sources list.
+            Answer::HealthReport(_) => {
+                self.costs[..Source::HealthReport as usize].iter().map(Cell::get).sum()
             }
         }
     }
@@ -171,7 +171,8 @@ impl Interest {
 }
 
 fn pause(source: Source, cost: usize, interval: Duration) -> Duration {
-    let least = if source == Source::Verdict { interval.max(VERDICT_PAUSE_MIN) } else { interval };
+    let least =
+        if source == Source::HealthReport { interval.max(HEALTH_PAUSE_MIN) } else { interval };
     Duration::from_secs_f64(cost as f64 / ITEMS_PER_SECOND).min(PAUSE_MAX).max(least)
 }
 

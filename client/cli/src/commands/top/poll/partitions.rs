@@ -112,7 +112,7 @@ fn listed(view: &ClusterView) -> Vec<Partition> {
             leader: it.leader,
             replicas: it.replicas.len(),
             in_sync: it.in_sync.len(),
-            // The metadata lacks `min.insync.replicas`. The verdict names the partitions that are below it.
+            // The metadata lacks `min.insync.replicas`. The health report names the partitions that are below it.
             condition: Replicas::of(it).condition(|| 1, is_down),
             size_bytes: None,
             high_watermark: None,

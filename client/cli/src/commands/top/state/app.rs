@@ -76,7 +76,7 @@ impl App {
             is_paused: self.is_paused,
             sources: kinds
                 .map(|it| it.source())
-                .chain([Source::Clients, Source::Verdict])
+                .chain([Source::Clients, Source::HealthReport])
                 .collect(),
             open_group: self.page.subject.group(),
             groups: self.page.list().visible().filter_map(|row| row.item.group()).collect(),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::error::Error;
-use client::health::Verdict;
+use client::health::HealthReport;
 use protocol::extension::TopicActivity;
 use tokio::time::Instant;
 
@@ -19,7 +19,7 @@ pub(crate) struct Facts {
     pub(crate) clients: Clients,
     pub(crate) partitions: Partitions,
     pub(crate) groups: Groups,
-    pub(crate) verdict: Option<Verdict>,
+    pub(crate) health_report: Option<HealthReport>,
     receipts: [Receipt; Source::COUNT],
 }
 
@@ -47,7 +47,7 @@ impl Facts {
             Answer::Clients(clients) => self.clients = clients,
             Answer::Partitions(partitions) => self.partitions = partitions,
             Answer::Groups(groups) => self.groups = groups,
-            Answer::Verdict(verdict) => self.verdict = Some(verdict),
+            Answer::HealthReport(health_report) => self.health_report = Some(health_report),
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use client::health::Condition;
 use protocol::ErrorCode;
-use protocol::extension::{Backlog, ClientActivity, Pace, TopicActivity};
+use protocol::extension::{Backlog, ClientActivity, LagTrend, TopicActivity};
 
 use super::facts::{Facts, traffic};
 use super::{Item, Kind, Tone, Value};
@@ -196,11 +196,11 @@ fn group(name: &str, it: &Group, topic: Option<&str>) -> Row {
     Row::new(Item::Group(name.to_owned()), figures, false)
 }
 
-fn pace(pace: Pace) -> Value {
+fn pace(pace: LagTrend) -> Value {
     let tone = match pace {
-        Pace::Abandoned => Tone::Quiet,
-        Pace::CaughtUp | Pace::Reading => Tone::Good,
-        Pace::Stuck => Tone::Bad,
+        LagTrend::Abandoned => Tone::Quiet,
+        LagTrend::CaughtUp | LagTrend::Reading => Tone::Good,
+        LagTrend::Stuck => Tone::Bad,
         _ => Tone::Warning,
     };
     Value::State(tone, pace.name())

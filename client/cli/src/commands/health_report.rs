@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::admin::Admin;
 use client::error::Error;
-use client::health::{Finding, PipelineFacts, Problem, Severity, Verdict};
+use client::health::{Finding, HealthReport, PipelineFacts, Problem, Severity};
 use futures::future::join_all;
 use protocol::ErrorCode;
 use protocol::extension::DescribePipelines;
@@ -26,7 +26,7 @@ pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker
 /// Judges the cluster and its pipelines. A request that fails becomes a finding.
 ///
 /// It costs one request for the metadata of all topics, two small ones, and one to each broker, which responds from its memory.
-pub(super) async fn verdict(admin: &Admin) -> Verdict {
+pub(super) async fn health_report(admin: &Admin) -> HealthReport {
     let survey = match timeout(SURVEY_TIMEOUT, Box::pin(Survey::of(admin))).await {
         Ok(Ok(survey)) => survey,
         Ok(Err(error)) => return only(failure(&error)),
@@ -44,7 +44,7 @@ pub(super) async fn verdict(admin: &Admin) -> Verdict {
         Ok(_) => "The cluster is healthy.",
         Err(_) => "The brokers respond, but the state of the controllers is unknown.",
     };
-    Verdict { findings, summary: format!("{cluster} {}", pipelines.summary()) }
+    HealthReport { findings, summary: format!("{cluster} {}", pipelines.summary()) }
 }
 
 /// The responses of the brokers to a request for their facts about pipelines.
@@ -144,8 +144,8 @@ async fn of_partitions(admin: &Admin, survey: &Survey) -> Option<Finding> {
     Some(finding(severity, &format!("{statement}: {}", check.problems.join(", ")), SEE_DOCTOR))
 }
 
-fn only(finding: Finding) -> Verdict {
-    Verdict { findings: vec![finding], summary: String::new() }
+fn only(finding: Finding) -> HealthReport {
+    HealthReport { findings: vec![finding], summary: String::new() }
 }
 
 fn failure(error: &Error) -> Finding {

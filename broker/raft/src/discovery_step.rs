@@ -16,7 +16,7 @@ use super::types::Member;
 
 /// The next step after a round of introductions.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum DiscoveryStep {
     /// All have answered, and none has a log: this node creates the cluster, with these voters.
     Create(BTreeMap<DirectoryId, Member>),
     /// The cluster exists, and these controllers have its log.
@@ -35,7 +35,7 @@ pub(crate) fn judge(
     adopted: Option<&Adopted>,
     options: &JoinOptions,
     answers: &[(&ConfiguredController, Result<NodeInfo, String>)],
-) -> Verdict {
+) -> DiscoveryStep {
     let mut missing = Vec::new();
     let mut members = Vec::new();
     let mut founders = BTreeMap::new();
@@ -54,8 +54,8 @@ pub(crate) fn judge(
                 continue;
             }
         };
-        if let Some(verdict) = contradiction(me, named, other) {
-            return verdict;
+        if let Some(discovery_step) = contradiction(me, named, other) {
+            return discovery_step;
         }
         if other.has_log && other.directory_id != me.directory_id {
             members.push(Arc::clone(&named.endpoints));
@@ -63,13 +63,15 @@ pub(crate) fn judge(
         founders.insert(other.directory_id, founder(other, named));
     }
     if !members.is_empty() {
-        return Verdict::Join(members);
+        return DiscoveryStep::Join(members);
     }
     if !missing.is_empty() {
         return wait_for(&missing.join(", "), options);
     }
     if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
-        return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
+        return DiscoveryStep::Wait(
+            "none of the configured controllers belongs to a cluster yet".into(),
+        );
     }
     let others = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
     let all: Vec<&NodeInfo> = others.chain([me]).collect();
@@ -82,29 +84,29 @@ fn choose_creator(
     adopted: Option<&Adopted>,
     all: &[&NodeInfo],
     founders: BTreeMap<DirectoryId, Member>,
-) -> Verdict {
+) -> DiscoveryStep {
     let creator = all.iter().max_by_key(|one| (one.adopted, Reverse(one.node_id)));
     let creator = creator.map_or(me.node_id, |one| one.node_id);
     if creator != me.node_id {
-        return Verdict::Wait(format!(
+        return DiscoveryStep::Wait(format!(
             "all controllers are up; node {creator} creates the cluster"
         ));
     }
     if founders.values().filter(|member| member.node_id == creator).count() > 1 {
-        return Verdict::Refuse(format!(
+        return DiscoveryStep::Refuse(format!(
             "two controllers have node.id {creator}; give each controller its own node.id"
         ));
     }
     let adopters = all.iter().filter(|one| one.adopted.is_some());
     let adopters: Vec<NodeId> = adopters.map(|one| one.node_id).collect();
     match adopted.map(|adopted| adopted.check_majority(&adopters)) {
-        Some(Err(why)) => Verdict::Refuse(why),
-        Some(Ok(())) | None => Verdict::Create(founders),
+        Some(Err(why)) => DiscoveryStep::Refuse(why),
+        Some(Ok(())) | None => DiscoveryStep::Create(founders),
     }
 }
 
-fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
-    Verdict::Wait(match options.may_bootstrap {
+fn wait_for(missing: &str, options: &JoinOptions) -> DiscoveryStep {
+    DiscoveryStep::Wait(match options.may_bootstrap {
         true => format!("waiting for all controllers to create a new cluster; missing: {missing}"),
         false => format!(
             "waiting for a controller to let this node join; missing: {missing}. If a controller closes the connection, its log says why"
@@ -113,13 +115,17 @@ fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
 }
 
 /// Returns a step if another controller's answer contradicts the configuration.
-fn contradiction(me: &NodeInfo, named: &ConfiguredController, other: &NodeInfo) -> Option<Verdict> {
+fn contradiction(
+    me: &NodeInfo,
+    named: &ConfiguredController,
+    other: &NodeInfo,
+) -> Option<DiscoveryStep> {
     let (at, found) = (address(&named.endpoints), other.node_id);
     if let Some(id) = named.id.filter(|id| found != *id) {
         let why = format!("expected node {id} at {at}, but found node {found}");
-        return Some(Verdict::Refuse(why));
+        return Some(DiscoveryStep::Refuse(why));
     }
-    belongs_elsewhere(me, other, &at).map(Verdict::OtherCluster)
+    belongs_elsewhere(me, other, &at).map(DiscoveryStep::OtherCluster)
 }
 
 /// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
@@ -160,7 +166,7 @@ mod tests {
         ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
     }
 
-    fn judged(me: i32, answers: [Result<NodeInfo, String>; 2]) -> Verdict {
+    fn judged(me: i32, answers: [Result<NodeInfo, String>; 2]) -> DiscoveryStep {
         let options = options([1, 2, 3].map(named).into());
         let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
         judge(&introduction(me, false), None, &options, &others.zip(answers).collect::<Vec<_>>())
@@ -169,12 +175,14 @@ mod tests {
     #[test]
     fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
         let empty = |id| Ok(introduction(id, false));
-        assert!(matches!(judged(1, [empty(2), empty(3)]), Verdict::Create(all) if all.len() == 3));
-        assert!(matches!(judged(2, [empty(1), empty(3)]), Verdict::Wait(_)));
-        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), Verdict::Wait(_)));
+        assert!(
+            matches!(judged(1, [empty(2), empty(3)]), DiscoveryStep::Create(all) if all.len() == 3)
+        );
+        assert!(matches!(judged(2, [empty(1), empty(3)]), DiscoveryStep::Wait(_)));
+        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), DiscoveryStep::Wait(_)));
         let there = judged(1, [empty(2), Ok(introduction(3, true))]);
-        assert!(matches!(there, Verdict::Join(members) if members.len() == 1));
-        assert!(matches!(judged(1, [empty(2), empty(5)]), Verdict::Refuse(_)));
+        assert!(matches!(there, DiscoveryStep::Join(members) if members.len() == 1));
+        assert!(matches!(judged(1, [empty(2), empty(5)]), DiscoveryStep::Refuse(_)));
     }
 
     #[test]
@@ -186,11 +194,11 @@ mod tests {
             let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
             judge(&introduction(me, false), None, &options, &answers)
         };
-        assert!(matches!(judge(1, &[1]), Verdict::Create(all) if all.len() == 1));
-        assert!(matches!(judge(1, &[1, 2, 3]), Verdict::Create(all) if all.len() == 3));
-        assert!(matches!(judge(2, &[1, 2, 3]), Verdict::Wait(_)));
+        assert!(matches!(judge(1, &[1]), DiscoveryStep::Create(all) if all.len() == 1));
+        assert!(matches!(judge(1, &[1, 2, 3]), DiscoveryStep::Create(all) if all.len() == 3));
+        assert!(matches!(judge(2, &[1, 2, 3]), DiscoveryStep::Wait(_)));
         // Node 1 is not one of the configured controllers.
-        assert!(matches!(judge(1, &[2]), Verdict::Wait(_)));
+        assert!(matches!(judge(1, &[2]), DiscoveryStep::Wait(_)));
     }
 
     #[test]
@@ -203,12 +211,12 @@ mod tests {
         let theirs = |theirs| {
             judge(&of(1, "ours"), None, &options, &[(&options.controllers[1], Ok(of(2, theirs)))])
         };
-        assert!(matches!(theirs("theirs"), Verdict::OtherCluster(_)));
-        assert!(matches!(theirs("ours"), Verdict::Create(_)));
+        assert!(matches!(theirs("theirs"), DiscoveryStep::OtherCluster(_)));
+        assert!(matches!(theirs("ours"), DiscoveryStep::Create(_)));
     }
 
     /// Returns the steps of three controllers whose adopted logs end at these epochs and offsets.
-    fn after_adoption(ends: [Option<(i32, i64)>; 3]) -> [Verdict; 3] {
+    fn after_adoption(ends: [Option<(i32, i64)>; 3]) -> [DiscoveryStep; 3] {
         let options = options([1, 2, 3].map(named).into());
         let of = |id: i32| {
             let end = ends[usize::try_from(id - 1).expect("small")];
@@ -227,7 +235,7 @@ mod tests {
 
     #[test]
     fn the_most_recent_adopted_log_of_a_majority_founds_the_cluster() {
-        use Verdict::{Create, Refuse, Wait};
+        use DiscoveryStep::{Create, Refuse, Wait};
         let longest = after_adoption([Some((4, 70)), Some((4, 70)), Some((4, 71))]);
         assert!(matches!(longest, [Wait(_), Wait(_), Create(_)]));
         let latest_epoch = after_adoption([Some((4, 90)), Some((5, 80)), Some((5, 80))]);
@@ -246,9 +254,9 @@ mod tests {
         let restored = NodeInfo { adopted: Some(adopted.end), ..introduction(2, false) };
         let first =
             judge(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
-        assert!(matches!(first, Verdict::Wait(_)));
+        assert!(matches!(first, DiscoveryStep::Wait(_)));
         let second =
             judge(&restored, Some(&adopted), &options, &[(&options.controllers[0], Ok(empty))]);
-        assert!(matches!(second, Verdict::Create(_)));
+        assert!(matches!(second, DiscoveryStep::Create(_)));
     }
 }

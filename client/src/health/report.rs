@@ -1,15 +1,15 @@
-//! The verdict, which says whether the cluster and its pipelines work.
+//! The health report, which says whether the cluster and its pipelines work.
 
 /// The state of a cluster and of the pipelines through it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Verdict {
+pub struct HealthReport {
     /// The findings, the most severe first.
     pub findings: Vec<Finding>,
     /// The text for a cluster without problems, such as `The cluster is healthy. No client is writing records at the moment.`
     pub summary: String,
 }
 
-impl Verdict {
+impl HealthReport {
     /// Returns the severity of the worst finding.
     pub fn severity(&self) -> Option<Severity> {
         self.findings.first().map(|finding| finding.severity)
