@@ -57,7 +57,7 @@ impl Contact {
     }
 
     /// Notes that Raft has accepted a leader's message, which arrived at this time. A deposed leader must not count.
-    pub(crate) fn note_leader(&self, arrived: Instant) {
+    pub(crate) fn record_leader(&self, arrived: Instant) {
         let mut times = self.0.lock();
         times.leader = times.leader.max(Some(arrived));
     }
@@ -166,7 +166,7 @@ mod tests {
     async fn a_follower_rests_after_a_message_of_the_leader_but_not_until_an_election_is_due() {
         let (contact, arrived) = (Contact::default(), Instant::now());
         assert_eq!(contact.rest_left(), None);
-        contact.note_leader(arrived);
+        contact.record_leader(arrived);
         sleep(contact.rest_left().expect("it rests")).await;
         assert_eq!(contact.rest_left(), None);
         assert!(arrived.elapsed() < Duration::from_millis(ELECTION_MS.0));

@@ -14,7 +14,7 @@ use engine::metadata::*;
 use openraft::EntryPayload;
 use protocol::ids::NodeId;
 use storage::dir::{
-    ClusterId, DirectoryId, LogDir, Owner, SIBLINGS_FILE_NAME, check_siblings, note_siblings,
+    ClusterId, DirectoryId, LogDir, Owner, SIBLINGS_FILE_NAME, check_siblings, record_siblings,
 };
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
 
@@ -156,7 +156,7 @@ fn a_log_dir_of_the_first_release_keeps_its_owner_and_siblings() {
         Owner { node_id: NodeId(1), cluster_id: cluster_id.clone(), fresh_directory_id: me() };
     let disk = MemDisk::new();
     let dir = LogDir::open(&disk.any(), path, &owner).expect("it is new");
-    note_siblings(&[&dir], path, None).expect("the disk works");
+    record_siblings(&[&dir], path, None).expect("the disk works");
     let file = |name| {
         let written = read_file(&disk.any(), &path.join(name)).expect("the file exists");
         (name, held(name, &written))

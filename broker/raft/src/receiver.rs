@@ -244,7 +244,7 @@ impl Receiver {
                 let arrived = tokio::time::Instant::now();
                 let response = raft.append_entries(request).await.map_err(error_text)?;
                 if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-                    self.contact.note_leader(arrived);
+                    self.contact.record_leader(arrived);
                 }
                 Response::Appended(response)
             }

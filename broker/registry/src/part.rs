@@ -34,11 +34,11 @@ impl Part {
         let (mut rest, mut offsets) = (read.batches.clone(), 0);
         while !rest.is_empty() {
             let Ok(batch) = RecordBatch::take(&mut rest) else {
-                part.note_unreadable(last);
+                part.record_unreadable(last);
                 break;
             };
             let Ok(records) = intact_records(&batch) else {
-                part.note_unreadable(batch.header().base_offset.get().min(last).max(from));
+                part.record_unreadable(batch.header().base_offset.get().min(last).max(from));
                 continue;
             };
             for record in records.into_iter().filter(|record| record.offset.get() >= from) {
@@ -57,11 +57,11 @@ impl Part {
         let owner = owner.and_then(|it| Some(String::from_utf8_lossy(it.value.as_ref()?).into()));
         match key {
             Some(key) => self.records.push(Parsed::new(offset.get(), Entry { key, value, owner })),
-            None => self.note_unreadable(offset.get()),
+            None => self.record_unreadable(offset.get()),
         }
     }
 
-    fn note_unreadable(&mut self, offset: i64) {
+    fn record_unreadable(&mut self, offset: i64) {
         self.unreadable = self.unreadable.max(Some(offset));
     }
 }

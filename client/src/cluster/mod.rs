@@ -235,7 +235,7 @@ impl Cluster {
         };
         match self.connection_to(&broker.address).await {
             Ok(connection) => {
-                self.shared.nodes.lock().note_reached(&broker.address);
+                self.shared.nodes.lock().record_reached(&broker.address);
                 self.nodes(lane).lock().keep(id, lane, connection.clone());
                 Ok(connection)
             }

@@ -56,7 +56,7 @@ impl Nodes {
         self.bootstrap.as_ref().or(preferred).cloned()
     }
 
-    pub(super) fn note_reached(&mut self, advertised: &Address) {
+    pub(super) fn record_reached(&mut self, advertised: &Address) {
         self.reached.insert(advertised.clone());
     }
 

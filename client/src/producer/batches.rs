@@ -162,9 +162,13 @@ impl Batches {
     }
 
     /// Records why the batches of these partitions cannot be sent.
-    pub(super) fn note_blocked(&mut self, which: impl Fn(&TopicPartition) -> bool, error: &Error) {
+    pub(super) fn record_blocked(
+        &mut self,
+        which: impl Fn(&TopicPartition) -> bool,
+        error: &Error,
+    ) {
         let chosen = self.queues.iter_mut().filter(|(partition, _)| which(partition));
-        chosen.for_each(|(_, queue)| queue.note_blocked(error.clone()));
+        chosen.for_each(|(_, queue)| queue.record_blocked(error.clone()));
     }
 }
 

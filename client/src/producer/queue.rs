@@ -275,7 +275,7 @@ impl Queue {
     }
 
     /// Remembers why batches cannot be sent, as the error for batches that expire in the meantime.
-    pub(super) fn note_blocked(&mut self, error: Error) {
+    pub(super) fn record_blocked(&mut self, error: Error) {
         self.last_error = Some(error);
     }
 

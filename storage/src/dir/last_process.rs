@@ -66,7 +66,7 @@ impl Process {
 }
 
 impl LogDir {
-    /// Compares the dir with the last registered process. Call this before [`super::note_siblings`].
+    /// Compares the dir with the last registered process. Call this before [`super::record_siblings`].
     ///
     /// # Errors
     /// An I/O error.
@@ -96,7 +96,7 @@ impl LogDir {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn note_process(&self, process: Process, freshness: Freshness) -> io::Result<()> {
+    pub fn record_process(&self, process: Process, freshness: Freshness) -> io::Result<()> {
         let registered = process.registered.unwrap_or(process.id);
         let text = format!("{} {registered}\n{}", process.id, freshness.line());
         match replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes()) {

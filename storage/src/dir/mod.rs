@@ -67,7 +67,7 @@ pub use self::release::{begin_release, finish_release, pending_release, undo_ado
 pub use self::restore::{Content, LockedDir, LogRanges, Restoring};
 pub use self::scrub_position::ScrubPosition;
 pub use self::siblings::{
-    SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
+    SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, record_siblings,
 };
 pub use self::trash::TrashedLog;
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};

@@ -18,7 +18,7 @@ use super::apache_kafka::{METADATA_DIR, is_our_journal, names_in};
 use super::foreign::is_allowed_in_empty_dir;
 use super::{
     ClusterId, Health, Identity, LastShutdown, LogDir, OpenError, Owner, cluster_of, identity,
-    last_process, lock, note_siblings, refuse_foreign,
+    last_process, lock, record_siblings, refuse_foreign,
 };
 use crate::checkpoint::{Checkpoint, Offsets, replace, start_checksum};
 use crate::disk::{AnyDisk, AnyFile, DirEntry, Disk, remove_tree};
@@ -172,7 +172,7 @@ impl Restoring {
             dir.close(NO_EPOCH)?;
         }
         let metadata_id = self.separate.as_ref().and_then(|dir| dir.identity.directory_id);
-        note_siblings(&Vec::from_iter(&self.log_dirs), metadata_dir, metadata_id)
+        record_siblings(&Vec::from_iter(&self.log_dirs), metadata_dir, metadata_id)
             .map_err(io::Error::other)?;
         write_metadata()?;
         // A log dir comes last, because a start syncs it even if this process is killed first.

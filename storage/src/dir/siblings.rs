@@ -205,7 +205,7 @@ fn listed(text: &str) -> impl Iterator<Item = (DirectoryId, &str)> {
 ///
 /// # Errors
 /// [`SiblingsError::Io`].
-pub fn note_siblings(
+pub fn record_siblings(
     dirs: &[&LogDir],
     metadata_log_dir: &Path,
     metadata_id: Option<DirectoryId>,

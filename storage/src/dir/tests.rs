@@ -269,7 +269,7 @@ fn open_at(disk: &MemDisk, path: &str, id: u128) -> LogDir {
 /// Checks and writes the list of siblings, as a broker start does.
 fn start(dirs: &[&LogDir], has_metadata: bool) -> Result<(), SiblingsError> {
     check_siblings(dirs, has_metadata, &[])?;
-    note_siblings(dirs, Path::new("/a"), None)
+    record_siblings(dirs, Path::new("/a"), None)
 }
 
 #[test]
@@ -317,8 +317,8 @@ fn freshness_of(dir: &LogDir, registered: u128) -> Freshness {
 fn used_by(dir: &LogDir, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
     let freshness = freshness_of(dir, registered);
-    dir.note_process(process, freshness).expect("the disk works");
-    note_siblings(&[dir], Path::new("/a"), None).expect("the disk works");
+    dir.record_process(process, freshness).expect("the disk works");
+    record_siblings(&[dir], Path::new("/a"), None).expect("the disk works");
 }
 
 #[test]
@@ -329,7 +329,7 @@ fn a_dir_that_was_restored_from_an_older_copy_is_recognised_until_the_loss_was_r
     used_by(&dir, 2, 1);
     assert_eq!(freshness_of(&dir, 2), Freshness::Blank, "the controller does not know yet");
     let reported = Process { id: process(2), registered: None };
-    dir.note_process(reported, Freshness::Current).expect("the disk works");
+    dir.record_process(reported, Freshness::Current).expect("the disk works");
     assert_eq!(freshness_of(&dir, 2), Freshness::Current);
     used_by(&dir, 3, 2);
     assert_eq!(freshness_of(&dir, 3), Freshness::Current);
@@ -351,7 +351,8 @@ fn a_process_is_recorded_on_a_full_disk() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
-    dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
+    dir.record_process(Process { id: process(1), registered: None }, Freshness::Current)
+        .expect("ok");
     disk.set_capacity(Some(disk.bytes()));
     used_by(&dir, 2, 1);
     disk.crash(0);
@@ -363,7 +364,8 @@ fn a_dir_last_used_by_kafka_is_current() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
-    dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
+    dir.record_process(Process { id: process(1), registered: None }, Freshness::Current)
+        .expect("ok");
     let of_kafka = Uuid::new_v4();
     assert_eq!(dir.freshness(Some(of_kafka)).expect("the disk works"), Freshness::Current);
     disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it exists");

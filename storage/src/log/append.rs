@@ -288,7 +288,7 @@ impl Log {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         let made = segment.create();
         made.map_err(|error| self.space_error(error))?;
-        segment.note_nothing_aborted();
+        segment.record_nothing_aborted();
         let next = self.active.successor(segment);
         let mut full: Writer = std::mem::replace(&mut self.active, next);
         let file = full.seal();
@@ -330,14 +330,14 @@ impl Log {
         for batch in produced.iter().filter(|batch| batch.producer_id != ProducerId::NONE) {
             let completed = self.producers.apply(now, batch);
             if let Some(aborted) = completed.as_ref().and_then(AbortedTransaction::of) {
-                self.active.segment().note_aborted(aborted);
+                self.active.segment().record_aborted(aborted);
             }
         }
         self.offsets.end = ends(batches).1.next();
         self.offsets.check();
         self.producers.advance_end(self.offsets.end);
         self.active_since.get_or_insert(now);
-        self.active.segment().note_write(now);
+        self.active.segment().record_write(now);
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) struct Catalog {
 impl Log {
     /// Returns the segments, for a search that begins at `from`.
     pub(super) fn segments_for(&self, from: Offset) -> Segments {
-        self.note_read();
+        self.record_read();
         let catalog = self.sealed.catalog();
         debug_assert!(catalog.lists_all_aborts(), "the catalog of {self:?} is out of date");
         Segments { catalog, active: self.active.view(self.offsets.end, from) }

@@ -117,7 +117,7 @@ impl Listing {
             let segment = Segment::existing(files, dir, *base, *len, offsets, times);
             segment.set_snapshot_bytes(self.snapshot_lengths.get(base).copied().unwrap_or(0));
             if !self.with_txn_files.contains(base) {
-                segment.note_nothing_aborted();
+                segment.record_nothing_aborted();
             }
             FoundSegment { segment, len: *len }
         };

@@ -295,19 +295,19 @@ impl Log {
     }
 
     /// Keeps the log warm, because a reader may open index files, or rebuild an index.
-    fn note_read(&self) {
+    fn record_read(&self) {
         self.was_read.store(true, Ordering::Relaxed);
     }
 
     fn view(&self, sealed: &Sealed, end: Offset) -> View {
-        self.note_read();
+        self.record_read();
         let interval = u64::from(self.config.index_interval_bytes);
         View { segment: sealed.segment.clone(), size: sealed.size, end, interval, recent: None }
     }
 
     /// Returns the segment that may hold `offset`, and all later segments.
     fn views_from(&self, offset: Offset) -> impl Iterator<Item = View> + '_ {
-        self.note_read();
+        self.record_read();
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
         let first = match self.active.base() <= offset {
             true => self.sealed.len(),

@@ -237,7 +237,7 @@ impl Loader<'_> {
             let mut walk = Walk::new(&found.segment, 0, found.len, Access::Blocking);
             // Any damage here is in the last of these segments, and the scan handles it.
             while let Ok(Some(batch)) = walk.next() {
-                note_epoch(&mut epochs, &batch);
+                record_epoch(&mut epochs, &batch);
             }
         }
         Ok(epochs)
@@ -372,11 +372,11 @@ impl Epochs {
         for start in self.stored.starts().iter().filter(is_between) {
             self.found.assign(start.epoch, start.start_offset);
         }
-        note_epoch(&mut self.found, batch);
+        record_epoch(&mut self.found, batch);
     }
 }
 
-fn note_epoch(epochs: &mut EpochCache, batch: &PositionedHeader) {
+fn record_epoch(epochs: &mut EpochCache, batch: &PositionedHeader) {
     if batch.header.partition_leader_epoch.get() >= 0 {
         epochs.assign(batch.header.partition_leader_epoch, batch.header.base_offset);
     }

@@ -202,13 +202,13 @@ impl Inspection {
             let found = view.indexed_position(batch.last_offset(), Access::Blocking).ok();
             found.filter(|found| [last, position].contains(found))
         });
-        self.note_gap(batch.base_offset);
+        self.record_gap(batch.base_offset);
         self.next = batch.next_offset();
         Ok(())
     }
 
     fn finish(&mut self) -> Result<(), Damage> {
-        self.note_gap(self.segment.end());
+        self.record_gap(self.segment.end());
         if self.indexed.is_none() {
             let view = &self.segment.view;
             view.segment.rebuild(view.size, view.interval)?;
@@ -219,7 +219,7 @@ impl Inspection {
         Ok(())
     }
 
-    fn note_gap(&mut self, up_to: Offset) {
+    fn record_gap(&mut self, up_to: Offset) {
         let gap = self.next.max(self.segment.start)..up_to;
         if self.gap.is_none() && !gap.is_empty() && !self.segment.is_compacted {
             self.gap = Some(gap);

@@ -47,7 +47,7 @@ const ENTRIES_KEPT: usize = 16;
 
 impl Segment {
     /// Notes that the segment has neither an index nor its checksum, which saves readers the look for them.
-    pub(crate) fn note_nothing_aborted(&self) {
+    pub(crate) fn record_nothing_aborted(&self) {
         lock(&self.aborted).known = Known::Nothing;
     }
 
@@ -57,7 +57,7 @@ impl Segment {
     }
 
     /// Adds a transaction whose marker was appended to this segment.
-    pub(crate) fn note_aborted(&self, transaction: AbortedTransaction) {
+    pub(crate) fn record_aborted(&self, transaction: AbortedTransaction) {
         let mut aborted = lock(&self.aborted);
         aborted.unsaved.push(transaction);
         match &mut aborted.known {

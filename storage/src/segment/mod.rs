@@ -141,11 +141,11 @@ impl Segment {
         copy.offsets().close();
         copy.times().close();
         if !self.may_have_aborts() {
-            copy.note_nothing_aborted();
+            copy.record_nothing_aborted();
         }
         *lock(&copy.largest) = self.known_largest();
         copy.set_snapshot_bytes(self.snapshot_bytes());
-        self.written.get().into_iter().for_each(|time| copy.note_write(time));
+        self.written.get().into_iter().for_each(|time| copy.record_write(time));
         copy
     }
 

@@ -24,13 +24,13 @@ impl WriteTime {
 
 impl Segment {
     /// Records an append. A clock that was set back does not make the earlier records seem older.
-    pub(crate) fn note_write(&self, now: TimestampMs) {
+    pub(crate) fn record_write(&self, now: TimestampMs) {
         self.written.0.fetch_max(now.get(), Ordering::Relaxed);
     }
 
     /// Sets the write time, also in the file. This blocks.
     pub(crate) fn restore_write_time(&self, time: TimestampMs) -> io::Result<()> {
-        self.note_write(time);
+        self.record_write(time);
         self.disk().open(&self.path(FileKind::Log), OpenMode::Write)?.set_modified(time)
     }
 
@@ -40,7 +40,7 @@ impl Segment {
             return Ok(known);
         }
         let modified = self.disk().info(&self.path(FileKind::Log))?.modified;
-        self.note_write(modified);
+        self.record_write(modified);
         Ok(modified)
     }
 }

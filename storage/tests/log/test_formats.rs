@@ -22,7 +22,7 @@ use storage::checkpoint::{Checkpoint, Offsets};
 use storage::compact::schedule::Policy;
 use storage::compact::{Rules, ThrottleFn};
 use storage::dir::{
-    ClusterId, DirectoryId, Folder, LastShutdown, LogDir, Owner, check_siblings, note_siblings,
+    ClusterId, DirectoryId, Folder, LastShutdown, LogDir, Owner, check_siblings, record_siblings,
 };
 use storage::disk::{AnyDisk, Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
@@ -258,7 +258,7 @@ fn written() -> Files {
     for (checkpoint, offsets) in checkpoints {
         dir.write(checkpoint, offsets).expect("written");
     }
-    note_siblings(&[&dir], Path::new(DIR), None).expect("written");
+    record_siblings(&[&dir], Path::new(DIR), None).expect("written");
     dir.close(14).expect("marked");
     let mut files = files(&disk.any(), Path::new(DIR));
     let folder = Path::new("compacting-0");

@@ -32,7 +32,7 @@ structs! {
 pub(super) type Reports = BTreeMap<NodeId, BrokerCordoned>;
 
 impl Controller {
-    pub(super) fn note_cordoned(&mut self, report: BrokerCordoned) -> Result<(), ApiError> {
+    pub(super) fn record_cordoned(&mut self, report: BrokerCordoned) -> Result<(), ApiError> {
         let brokers = self.image.brokers();
         if brokers.get(report.id).is_none_or(|broker| broker.epoch != report.epoch) {
             let message = format!("broker {} is not registered with this epoch", report.id);

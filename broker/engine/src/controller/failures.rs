@@ -144,7 +144,7 @@ impl Conditions {
 
 impl Controller {
     /// Stores a report, and moves leaderships to the best replicas.
-    pub(super) fn note_conditions(
+    pub(super) fn record_conditions(
         &self,
         now: Now,
         request: ReplicaConditions,

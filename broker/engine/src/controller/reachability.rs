@@ -36,7 +36,7 @@ pub(super) type Reports = BTreeMap<NodeId, (BrokersUnreachable, Instant)>;
 
 impl Controller {
     /// Stores a report. It takes effect with the next heartbeat of each broker that it names.
-    pub(super) fn note_unreachable(&mut self, now: Now, report: BrokersUnreachable) {
+    pub(super) fn record_unreachable(&mut self, now: Now, report: BrokersUnreachable) {
         let expiry = now.instant.after(self.options.session_timeout + GRACE);
         self.unreachable.insert(report.id, (report, expiry));
         self.unreachable.retain(|id, _| self.image.brokers().get(*id).is_some());

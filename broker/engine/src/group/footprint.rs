@@ -79,7 +79,7 @@ impl Coordinator {
     }
 
     /// Notes the groups that a record is about to change.
-    pub(super) fn note_resized(&mut self, record: &Record) {
+    pub(super) fn record_resized(&mut self, record: &Record) {
         match record {
             Record::Offset { group, .. }
             | Record::Group { group, .. }

@@ -77,7 +77,7 @@ impl Machine for Coordinator {
     fn apply(&mut self, record: &Record) {
         // The host measures all groups after a replay.
         if self.awake {
-            self.note_resized(record);
+            self.record_resized(record);
         }
         self.stored.apply(record);
     }

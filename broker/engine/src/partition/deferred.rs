@@ -94,7 +94,7 @@ impl DeferredBatches {
         if sequence != Sequence::NONE && sequence <= last {
             return self.fail(producer, sequence, last, ErrorCode::NotEnoughReplicas, now);
         }
-        self.note_one(producer, DeferredBatch { first: sequence, since: now }, last);
+        self.record_one(producer, DeferredBatch { first: sequence, since: now }, last);
     }
 
     fn fail(
@@ -116,7 +116,7 @@ impl DeferredBatches {
     }
 
     /// Adds a gap. Drops an earlier gap that starts at or before `last`, because another leader has filled it.
-    fn note_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
+    fn record_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
         }
@@ -141,7 +141,7 @@ impl DeferredBatches {
     }
 
     /// Notes that a produce request has arrived.
-    pub(super) fn note_produce(&mut self, now: TimestampMs) {
+    pub(super) fn record_produce(&mut self, now: TimestampMs) {
         if let Takeover::Fresh = self.takeover {
             self.takeover = Takeover::Since(now);
         }
@@ -259,9 +259,9 @@ mod tests {
         assert!(deferred.explains(&rejected(7, 4, 9)));
         assert!(!deferred.explains(&rejected(7, 6, 9)), "a different batch is missing");
         assert!(!deferred.explains(&rejected(8, 4, 9)), "another producer");
-        deferred.note_one(PRODUCER, gap(9), Sequence(4));
+        deferred.record_one(PRODUCER, gap(9), Sequence(4));
         assert!(deferred.explains(&rejected(7, 4, 12)), "the first batch is missing");
-        deferred.note_one(PRODUCER, gap(20), Sequence(19));
+        deferred.record_one(PRODUCER, gap(20), Sequence(19));
         assert!(
             deferred.explains(&rejected(7, 19, 25)),
             "another leader stored the batches before it"
@@ -276,7 +276,7 @@ mod tests {
         let mut deferred = DeferredBatches::default();
         let mut note = |id, now| {
             let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
-            deferred.note_one(
+            deferred.record_one(
                 producer,
                 DeferredBatch { first: Sequence(0), since },
                 Sequence::NONE,

@@ -133,7 +133,7 @@ impl FetchPass {
     }
 
     /// Notes that the reader also has partitions that the pass does not visit. They can wake it.
-    pub fn note_unvisited(&mut self) {
+    pub fn record_unvisited(&mut self) {
         self.may_wait = true;
     }
 
@@ -174,7 +174,7 @@ impl FetchPass {
     }
 
     /// Counts the bytes that a [remote plan](Fetched::remote) has yielded. They are 0 if its first batch does not fit.
-    pub fn note_remote(&mut self, bytes: usize) {
+    pub fn record_remote(&mut self, bytes: usize) {
         self.bytes += bytes;
         // More records follow those of the history.
         self.is_urgent |= self.bytes > 0;

@@ -92,7 +92,7 @@ impl<W: Waiter> Partition<W> {
         });
         let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
         self.forget_old_batches(&batches);
-        self.deferred.note_produce(now);
+        self.deferred.record_produce(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
         if self.deferred.follows_failed(sequenced, self.log.producers(), now) {
             self.deferred.note(first, self.log.producers(), now);

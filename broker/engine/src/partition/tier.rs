@@ -315,7 +315,7 @@ impl<W: Waiter> Partition<W> {
     /// Notes that the damage of these offsets has ended. Returns whether the leader must list its remote segments again.
     ///
     /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded remote segments were repaired by others.
-    pub fn note_end_of_damage(&mut self, offsets: Range<Offset>) -> bool {
+    pub fn record_end_of_damage(&mut self, offsets: Range<Offset>) -> bool {
         let local_start = self.log.start_offset();
         let Some(tier) = self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) else {
             return false;

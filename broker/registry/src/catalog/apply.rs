@@ -38,12 +38,12 @@ impl Catalog {
         let offset = record.offset;
         self.next_offset = offset.saturating_add(1);
         if self.apply_readable(record).is_none() {
-            self.note_unreadable(offset);
+            self.record_unreadable(offset);
         }
     }
 
     /// Notes a damaged batch, or a record without a key. Either may have held an id.
-    pub(crate) fn note_unreadable(&mut self, offset: i64) {
+    pub(crate) fn record_unreadable(&mut self, offset: i64) {
         self.unreadable = self.unreadable.max(Some(offset));
     }
 

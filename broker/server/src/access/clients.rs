@@ -213,7 +213,7 @@ impl Activity {
         self.reservation.memory_pool()
     }
 
-    pub(crate) fn note_request(&self, now: Instant) {
+    pub(crate) fn record_request(&self, now: Instant) {
         let mut counts = self.counts.lock();
         counts.last_request = now;
         counts.requests.add(1, now);
@@ -243,7 +243,7 @@ impl Activity {
     }
 
     /// Records a write. Returns its time if it is the first to this topic in its second, so that shared tables are rarely locked.
-    pub(crate) fn note_write(&self, topic: TopicId, acks: Acks) -> Option<Instant> {
+    pub(crate) fn record_write(&self, topic: TopicId, acks: Acks) -> Option<Instant> {
         let Counts { last_write, weakest_acks, just_written, last_request: now, .. } =
             &mut *self.counts.lock();
         let is_weakest = weakest_acks
@@ -263,14 +263,14 @@ impl Activity {
         counts.last_write.is_some() && counts.topics.iter().any(|(name, _)| name.as_str() == topic)
     }
 
-    pub(crate) fn note_pause(&self, pause: Duration, now: Instant) {
+    pub(crate) fn record_pause(&self, pause: Duration, now: Instant) {
         if !pause.is_zero() {
             self.counts.lock().pauses.add(pause, now);
         }
     }
 
     /// Records an error. If it has no topic, it keeps the topic of an equal error before it.
-    pub(crate) fn note_error(&self, api: ApiKey, code: ErrorCode, topic: Option<&TopicName>) {
+    pub(crate) fn record_error(&self, api: ApiKey, code: ErrorCode, topic: Option<&TopicName>) {
         // These are steps of the group protocol, and would displace real errors.
         if matches!(code, ErrorCode::MemberIdRequired | ErrorCode::RebalanceInProgress) {
             return;
@@ -335,10 +335,10 @@ mod tests {
         let activity = Activity::new(ClientName::default(), &ada, Instant::default());
         let count_firsts = || {
             let topics = (0..1_000).map(|number| TopicId(uuid::Uuid::from_u128(number)));
-            topics.filter_map(|topic| activity.note_write(topic, Acks::All)).count()
+            topics.filter_map(|topic| activity.record_write(topic, Acks::All)).count()
         };
         assert_eq!([count_firsts(), count_firsts()], [1_000, 0]);
-        activity.note_request(Instant(Duration::from_secs(1)));
+        activity.record_request(Instant(Duration::from_secs(1)));
         assert_eq!(count_firsts(), 1_000);
     }
 

@@ -112,7 +112,7 @@ impl Access {
         if is_allowed {
             self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
         } else {
-            self.refusals.note_denial(client, operation, (resource, name), self.clock.instant());
+            self.refusals.record_denial(client, operation, (resource, name), self.clock.instant());
         }
         let operation = operation.name();
         let resource = resource.name();

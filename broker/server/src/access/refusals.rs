@@ -173,7 +173,7 @@ impl Series {
 }
 
 impl Refusals {
-    pub(crate) fn note_failed_login(&self, login: FailedLogin<'_>, now: Instant) {
+    pub(crate) fn record_failed_login(&self, login: FailedLogin<'_>, now: Instant) {
         let key = Key {
             principal: login.user.map(|user| cut(&format!("User:{user}"))).unwrap_or_default(),
             client_id: cut(login.client_id),
@@ -187,7 +187,7 @@ impl Refusals {
     }
 
     /// Hides the failed logins of a client that has now logged in, unless they continue.
-    pub(crate) fn note_login(&self, client: &Client) {
+    pub(crate) fn record_login(&self, client: &Client) {
         let place = (String::new(), client.address.to_canonical());
         if let Some(known) = self.logins.lock().by_address.get_mut(&place) {
             for (key, series) in known {
@@ -198,7 +198,7 @@ impl Refusals {
     }
 
     /// Records a denial, if it stops a producer or a consumer.
-    pub(super) fn note_denial(
+    pub(super) fn record_denial(
         &self,
         client: &Client,
         operation: Operation,
@@ -224,7 +224,7 @@ impl Refusals {
     }
 
     /// Records the error of a write, unless clients get over it by themselves. `fault` is its cause, if it has several.
-    pub(crate) fn note_write(
+    pub(crate) fn record_write(
         &self,
         client: &ClientName,
         (code, fault): (ErrorCode, Option<&str>),
@@ -241,7 +241,7 @@ impl Refusals {
     }
 
     /// Records the error of a join or of a heartbeat that joins, unless clients get over it by themselves.
-    pub(crate) fn note_join(
+    pub(crate) fn record_join(
         &self,
         client: &ClientName,
         (api, code): (ApiKey, ErrorCode),
@@ -257,7 +257,7 @@ impl Refusals {
     }
 
     /// Records that a client needs a topic that does not exist, or whose name is invalid.
-    pub(crate) fn note_missing_topic(
+    pub(crate) fn record_missing_topic(
         &self,
         client: &ClientName,
         (api, code): (ApiKey, ErrorCode),
@@ -271,7 +271,7 @@ impl Refusals {
     }
 
     /// Records why a missing topic that a client has asked for could not be created on first use.
-    pub(crate) fn note_failed_creation(
+    pub(crate) fn record_failed_creation(
         &self,
         client: &ClientName,
         topic: &str,

@@ -138,7 +138,7 @@ impl Meter {
     fn record(&self, key: QuotaKey, quota: AppliedQuota, used: usize) -> Duration {
         let now = self.broker.platform.clock.instant();
         let pause = self.broker.access.quotas.charge(key, quota, used, now);
-        self.activity.iter().for_each(|activity| activity.note_pause(pause, now));
+        self.activity.iter().for_each(|activity| activity.record_pause(pause, now));
         pause
     }
 

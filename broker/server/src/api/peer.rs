@@ -269,7 +269,13 @@ impl ClientConnection {
     }
 
     /// Records that the client was refused before it named a user. `reason` completes "cannot log in: ".
-    pub(super) fn note_locked_out(&self, broker: &Broker, id: &str, code: ErrorCode, reason: &str) {
+    pub(super) fn record_locked_out(
+        &self,
+        broker: &Broker,
+        id: &str,
+        code: ErrorCode,
+        reason: &str,
+    ) {
         let login = FailedLogin {
             address: self.address.ip(),
             client_id: id,
@@ -278,7 +284,7 @@ impl ClientConnection {
             code,
             reason,
         };
-        broker.access.refusals.note_failed_login(login, broker.platform.clock.instant());
+        broker.access.refusals.record_failed_login(login, broker.platform.clock.instant());
     }
 
     /// Records the principal, if the client has authenticated.

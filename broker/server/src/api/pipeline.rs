@@ -114,7 +114,7 @@ impl Dispatcher {
             if matches!(peer.login, Login::Pending { chosen: None, .. }) {
                 let id = head.client_id.as_deref().unwrap_or_default();
                 let reason = "it does not use SASL";
-                peer.note_locked_out(&self.broker, id, ErrorCode::IllegalSaslState, reason);
+                peer.record_locked_out(&self.broker, id, ErrorCode::IllegalSaslState, reason);
             }
             return RawResponse::Close(format!("{:?} refused: {why}", row.key));
         }
@@ -155,7 +155,7 @@ impl Dispatcher {
     /// Records a connection whose TLS handshake has failed, in the audit log and among the refusals.
     pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, why: &str) {
         let reason = format!("TLS fails ({why})");
-        peer.note_locked_out(&self.broker, "", ErrorCode::NetworkException, &reason);
+        peer.record_locked_out(&self.broker, "", ErrorCode::NetworkException, &reason);
         self.broker.access.record_login(&peer.client("", Interface::Tls), &peer.listener, false);
     }
 
@@ -221,7 +221,7 @@ fn process<A: Api>(
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
             if let Some(join) = &join {
-                A::each_error(&response, &mut |code| join.note_outcome(A::KEY, code));
+                A::each_error(&response, &mut |code| join.record_outcome(A::KEY, code));
             }
             let missing = permissions.as_ref().and_then(Permissions::first_missing);
             encode::<A>(version, correlation_id, missing, &response)
@@ -318,7 +318,7 @@ impl Stopwatch {
         let (clock, metrics) = (broker.platform.clock, Arc::clone(&broker.metrics));
         metrics.totals.requests.of(key).increment();
         let started = clock.instant();
-        activity.iter().for_each(|activity| activity.note_request(started));
+        activity.iter().for_each(|activity| activity.record_request(started));
         Self { clock, metrics, key, started, activity }
     }
 
@@ -330,7 +330,7 @@ impl Stopwatch {
     fn count_error(&self, code: i16) {
         if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
             self.metrics.totals.errors.of(code).increment();
-            self.activity.iter().for_each(|activity| activity.note_error(self.key, code, None));
+            self.activity.iter().for_each(|activity| activity.record_error(self.key, code, None));
         }
     }
 }

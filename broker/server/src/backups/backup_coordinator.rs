@@ -198,7 +198,7 @@ impl BackupCoordinator {
         backup.defaults = Some(retention_defaults(&broker.config()));
         self.check_incremental_segments(series, &backup).await?;
         let name = backup_generation.write(&broker, &self.bucket, kind, backup).await?;
-        self.note_outcome(listing, flaw, date);
+        self.record_outcome(listing, flaw, date);
         self.written = Some(Written { name, image, probed });
         Ok(())
     }
@@ -281,7 +281,7 @@ impl BackupCoordinator {
     }
 
     /// Updates the age of the newest consistent backup, and logs a change of the kind.
-    fn note_outcome(&self, listing: &Listing, flaw: Option<String>, began: TimestampMs) {
+    fn record_outcome(&self, listing: &Listing, flaw: Option<String>, began: TimestampMs) {
         let mut current_at = self.broker.backups.current_at.lock();
         let last = self.written.as_ref().map(|last| last.name.kind);
         let Some(reason) = flaw else {

@@ -149,7 +149,7 @@ impl GarbageCollection {
                     } else if name.allows_length(length)
                         && self.passes_scrub(broker, remote, name).await?
                     {
-                        survey.note_intact(&name);
+                        survey.record_intact(&name);
                     }
                 }
             }
@@ -232,7 +232,7 @@ impl MarkResult {
         }
     }
 
-    fn note_intact(&mut self, name: &ObjectName) {
+    fn record_intact(&mut self, name: &ObjectName) {
         match name {
             ObjectName::Run(remote_segment) => self
                 .missing_remote_segments

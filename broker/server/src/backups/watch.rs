@@ -97,15 +97,15 @@ impl BucketMonitor {
     async fn work(&mut self) -> Result<(), ApiError> {
         let was_own = self.bucket.is_own();
         let listing = confirmation::check(&self.broker, &self.bucket).await?;
-        self.note_own(&listing, was_own);
-        self.note_foreign(&listing);
+        self.record_own(&listing, was_own);
+        self.record_foreign(&listing);
         match &mut self.backup_coordinator {
             Some(backup_coordinator) => backup_coordinator.work(&listing).await,
             None => Ok(()),
         }
     }
 
-    fn note_own(&mut self, listing: &Listing, was_own: bool) {
+    fn record_own(&mut self, listing: &Listing, was_own: bool) {
         if confirmation::evidence(&self.broker, &self.bucket, listing).is_some() {
             self.has_warned = false;
             return;
@@ -126,7 +126,7 @@ impl BucketMonitor {
         }
     }
 
-    fn note_foreign(&mut self, listing: &Listing) {
+    fn record_foreign(&mut self, listing: &Listing) {
         let foreign = listing.foreign(self.broker.image().remote());
         self.broker.backups.foreign.store(foreign.len(), Ordering::Relaxed);
         let unrelated = listing.unrelated(self.broker.image().remote()).len();

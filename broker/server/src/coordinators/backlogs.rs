@@ -174,7 +174,7 @@ impl Backlogs {
     fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
         for group in groups {
             let memory = self.groups.entry(group.id.to_string()).or_default();
-            memory.note_activity(group, now);
+            memory.record_activity(group, now);
             // A rebalance hides the assignments, but does not end the wait of a group without offsets.
             let is_between_assignments =
                 group.positions.is_empty() && now - memory.active_at < MEMORY_MS;
@@ -189,7 +189,7 @@ impl Backlogs {
 }
 
 impl GroupHistory {
-    fn note_activity(&mut self, group: &mut Group, now: i64) {
+    fn record_activity(&mut self, group: &mut Group, now: i64) {
         // Without the time of a last progress, which a share group does not store, this coordinator counts from its first sample.
         let is_new_share = group.is_share() && self.topics.is_empty();
         for position in group.positions.iter_mut().filter(|it| is_new_share || !it.is_committed) {

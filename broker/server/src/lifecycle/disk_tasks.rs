@@ -176,7 +176,7 @@ fn release_name(broker: &Broker, log_dir: LogDirId, id: &TopicPartition) {
     broker.partitions.dirs.forget_unopened(id);
     broker.partitions.retired.lock().remove(id);
     // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
-    broker.partitions.dirs[log_dir].lock_checkpoints().note_gone(id);
+    broker.partitions.dirs[log_dir].lock_checkpoints().record_gone(id);
     broker.partitions.dirs[log_dir].want_checkpoints();
 }
 

@@ -159,7 +159,7 @@ impl Reconciler {
         let mut created = Vec::new();
         for Finished { id, task, queued_in, outcome } in finished {
             *self.folders.arriving.entry(queued_in).or_default() -= usize::from(task.adds_a_log());
-            let Ok(log) = outcome.inspect_err(|error| self.note_failure(&id, error)) else {
+            let Ok(log) = outcome.inspect_err(|error| self.record_failure(&id, error)) else {
                 self.folders.failed.push((id, task));
                 continue;
             };
@@ -213,7 +213,7 @@ impl Reconciler {
         }
     }
 
-    fn note_failure(&self, id: &TopicPartition, why: &std::io::Error) {
+    fn record_failure(&self, id: &TopicPartition, why: &std::io::Error) {
         let partitions = &self.broker.partitions;
         if let Some(folder) = partitions.pending_folders.lock().get_mut(id)
             && !std::mem::replace(&mut folder.has_failed, true)

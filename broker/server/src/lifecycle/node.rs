@@ -128,7 +128,7 @@ impl OpenedNode {
         let registered = image.brokers().get(registration.id).map(|broker| broker.incarnation);
         let process = Process { id: registration.incarnation, registered };
         let has_replicas = has_replicas(&image, registration.id);
-        logs.note_siblings(&metadata.path, metadata.separate_id(), process, has_replicas)?;
+        logs.record_siblings(&metadata.path, metadata.separate_id(), process, has_replicas)?;
         // A node that is only a controller has no partitions, so it does not register as a broker.
         let registration = Some(registration).filter(|_| config.node.process_roles.broker);
         let epoch = match &registration {

@@ -143,7 +143,7 @@ impl Reconciler {
         let mut this = broker.blocking(work).await?;
         this.start_tasks();
         if have_brokers_changed {
-            broker.replication.candidates.note_all(broker.partitions.registry.partitions());
+            broker.replication.candidates.record_all(broker.partitions.registry.partitions());
         }
         Ok(this)
     }
@@ -237,13 +237,13 @@ impl Reconciler {
                 let hosted = self.hosted(partition)?;
                 self.broker.partitions.following.forget(&hosted);
                 lock(&hosted)?.go_offline(ErrorCode::LeaderNotAvailable);
-                self.note_role(partition, Role::Idle { epoch: *epoch });
+                self.record_role(partition, Role::Idle { epoch: *epoch });
             }
             Action::Follow { partition, leader, epoch } => {
                 let Some(hosted) = self.ready(partition)? else { return Ok(()) };
                 lock(&hosted)?.follow(*leader, *epoch);
                 self.broker.partitions.following.follow(*leader, &hosted);
-                self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
+                self.record_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
             Action::Lead { partition, leadership } => self.lead(image, partition, leadership)?,
             Action::LoadCoordinator { kind, partition, epoch } => {
@@ -304,7 +304,7 @@ impl Reconciler {
             self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         self.broker.replication.candidates.note(&hosted);
-        self.note_role(
+        self.record_role(
             partition,
             Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch },
         );
@@ -341,7 +341,7 @@ impl Reconciler {
         self.local.coordinators.remove(&(kind, partition));
     }
 
-    fn note_role(&mut self, id: &TopicPartition, role: Role) {
+    fn record_role(&mut self, id: &TopicPartition, role: Role) {
         let topic = self.local.topics.get_mut(&id.topic);
         if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(&id.partition)) {
             partition.role = role;

@@ -26,7 +26,7 @@ impl ByDir {
         self.counts.lock()
     }
 
-    pub(super) fn note_changed(&self, log_dir: LogDirId, hosted: Weak<HostedPartition>) {
+    pub(super) fn record_changed(&self, log_dir: LogDirId, hosted: Weak<HostedPartition>) {
         self.changed[log_dir.index()].lock().push(hosted);
     }
 

@@ -212,7 +212,7 @@ impl Drop for Membership {
 
 impl HostedPartition {
     /// Makes the partition due after a change. This only reads a flag until a maintenance task has visited it.
-    pub(crate) fn note_change(&self) {
+    pub(crate) fn record_change(&self) {
         self.inform(LOG_TASKS);
     }
 

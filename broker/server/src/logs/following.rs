@@ -212,7 +212,7 @@ impl Source {
     }
 
     /// Reports all partitions to the leader with the next fetch.
-    pub(crate) fn note_all(&self) {
+    pub(crate) fn record_all(&self) {
         let mut state = self.state.lock();
         let State { followed, changed, .. } = &mut *state;
         changed.extend(followed.keys().copied());

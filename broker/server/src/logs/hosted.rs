@@ -113,7 +113,7 @@ impl PartitionGuard<'_> {
     }
 
     /// Returns the partition for a periodic task, whose visit must not cause the next one. Only the
-    /// dirty set misses its changes, so the task calls [`HostedPartition::note_change`] itself.
+    /// dirty set misses its changes, so the task calls [`HostedPartition::record_change`] itself.
     pub(super) fn unnoticed(&mut self) -> &mut Partition {
         self.access = self.access.max(Access::MaintenanceTask);
         &mut self.partition
@@ -147,7 +147,7 @@ impl Drop for PartitionGuard<'_> {
             self.hosted.subscribers.publish(&self.partition);
         }
         if self.access == Access::Write {
-            self.hosted.note_change();
+            self.hosted.record_change();
         } else if self.partition.log().is_warm() {
             self.hosted.note_for(MaintenanceTask::IdleEviction);
         }
@@ -216,7 +216,7 @@ impl HostedPartition {
     /// Puts the partition on the list for the next checkpoint of its log dir.
     fn await_checkpoint(&self) {
         self.awaits_checkpoint.store(true, Ordering::Relaxed);
-        self.by_dir.note_changed(self.log_dir(), Weak::clone(&self.membership.hosted));
+        self.by_dir.record_changed(self.log_dir(), Weak::clone(&self.membership.hosted));
     }
 
     pub(crate) fn key(&self) -> Key {
@@ -363,7 +363,7 @@ impl HostedPartition {
     }
 
     /// Marks the partition for a lazy sync, which no request waits for. Returns `false` if it was already marked.
-    pub(crate) fn note_lazy_sync(&self) -> bool {
+    pub(crate) fn record_lazy_sync(&self) -> bool {
         !self.lazy_sync.load(Ordering::Relaxed) && !self.lazy_sync.swap(true, Ordering::AcqRel)
     }
 

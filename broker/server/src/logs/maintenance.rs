@@ -111,7 +111,7 @@ impl Partitions {
             log.evict_idle();
             // Idle eviction may have found indexes to save.
             if !log.is_flushed() {
-                hosted.note_change();
+                hosted.record_change();
             }
             self.settle_producers(hosted, partition.unnoticed(), forgotten);
             if !hosted.producer_reservations.lock().has_refusal() {

@@ -64,7 +64,7 @@ impl Partitions {
             if let Err(error) = log.record_forgotten_producers(forgotten) {
                 warn!(partition = %hosted.id, %error, "cannot remove an old producer snapshot");
             }
-            hosted.note_change();
+            hosted.record_change();
         }
         let now = self.services.platform.clock.instant();
         let stored = &self.services.stored_state;

@@ -126,9 +126,10 @@ pub(super) fn cache_for<'a>(
     }
     remote.uploads.seek(hosted, Seek::Offset(plan.from));
     if plan.is_listed {
-        remote
-            .cache
-            .note_missing(&hosted.id, &format_args!("no remote segment has offset {}", plan.from));
+        remote.cache.record_missing(
+            &hosted.id,
+            &format_args!("no remote segment has offset {}", plan.from),
+        );
     } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {
         // The listing is on its way. Otherwise the store is away, which empty responses would hide.
         return Err(NotRead::Pending(LoadCompletion::default()));

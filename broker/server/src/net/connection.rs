@@ -258,7 +258,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             false => self.memory.poll_grow(bytes, &*self.requests, cx),
         };
         if !has_headroom {
-            self.memory.note_pause();
+            self.memory.record_pause();
         } else if self.is_paused {
             // The pause was not the client's fault, so its deadlines start again.
             self.active_at = Instant::now();

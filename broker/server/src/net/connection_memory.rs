@@ -165,7 +165,7 @@ impl ConnectionMemory {
     }
 
     /// Counts a pause for lack of headroom.
-    pub(super) fn note_pause(&self) {
+    pub(super) fn record_pause(&self) {
         self.logins.metrics().totals.reads_paused.increment();
     }
 

@@ -19,12 +19,12 @@ pub(crate) struct ProcessingTime {
 
 impl ProcessingTime {
     /// Notes that the member gets records.
-    pub(crate) fn note_delivery(&mut self, now: Instant, records: i64) {
+    pub(crate) fn record_delivery(&mut self, now: Instant, records: i64) {
         self.delivered = Some((now, records));
     }
 
     /// Notes a fetch. Returns the number of records that the member should finish within [`TIMEOUT`], and at least 1.
-    pub(crate) fn note_fetch(&mut self, now: Instant) -> i64 {
+    pub(crate) fn record_fetch(&mut self, now: Instant) -> i64 {
         if let Some((at, records)) = self.delivered.take() {
             self.quick_records = (records as f64 * TIMEOUT.div_duration_f64(now - at)) as i64;
         }

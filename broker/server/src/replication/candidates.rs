@@ -18,10 +18,10 @@ pub(crate) struct Candidates {
 
 impl Candidates {
     pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
-        self.note_all([Arc::clone(hosted)]);
+        self.record_all([Arc::clone(hosted)]);
     }
 
-    pub(crate) fn note_all(&self, these: impl IntoIterator<Item = Arc<HostedPartition>>) {
+    pub(crate) fn record_all(&self, these: impl IntoIterator<Item = Arc<HostedPartition>>) {
         self.noted.lock().extend(these);
         self.notify.notify_one();
     }

@@ -258,7 +258,7 @@ impl Fetcher {
                 (&throttles.fetched, rate)
             }
             _ if is_added => {
-                hosted.backlog.note_active(platform.clock.instant());
+                hosted.backlog.record_active(platform.clock.instant());
                 if let Some(Copied { offsets, lag, .. }) = copied {
                     // A replica that has only kept up with the producers continues at once.
                     let reduced = NonZero::new(hosted.backlog.reduce(offsets, lag))?;

@@ -161,7 +161,7 @@ impl Session {
         source: &Source,
         turn: usize,
     ) -> Result<FetchResponse, PeerError> {
-        source.note_all();
+        source.record_all();
         let mut changes = self.take_changes(broker, source);
         for (key, _) in split_off_rest(&mut changes, turn) {
             source.note(key);
@@ -192,7 +192,7 @@ impl Session {
         let is_squeezed = space.is_squeezed();
         let has_space = (space.has_space(), is_squeezed);
         if std::mem::replace(&mut self.had_space, has_space) != has_space {
-            source.note_all();
+            source.record_all();
         }
         let bytes_max = broker.config().replication.replica_fetch_max_bytes.max(1);
         let request_of = |hosted: &HostedPartition| {
@@ -224,7 +224,7 @@ impl Session {
     }
 
     /// Records that the next fetch names a partition with this leader epoch.
-    fn note_fetched(&mut self, key: Key, epoch: LeaderEpoch) {
+    fn record_fetched(&mut self, key: Key, epoch: LeaderEpoch) {
         if self.epoch_in(self.next, key) != Some(epoch) {
             self.fetched.insert(key, FetchedEpoch { epoch, since: Some(self.next) });
         }
@@ -247,7 +247,7 @@ impl Session {
                 forgotten.push(gone.with_partitions(vec![index.get()]));
                 continue;
             };
-            self.note_fetched((topic, index), request.leader_epoch);
+            self.record_fetched((topic, index), request.leader_epoch);
             let wanted = partition(index, &request);
             match topics.last_mut() {
                 Some(last) if last.topic_id == topic.0 => last.partitions.push(wanted),

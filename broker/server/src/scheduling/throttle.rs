@@ -80,7 +80,7 @@ pub(crate) struct Backlog {
 
 impl Backlog {
     /// Notes that the move is running, or waiting for the throttle. After a stall for any other reason, the backlog is reset.
-    pub(crate) fn note_active(&self, now: Instant) {
+    pub(crate) fn record_active(&self, now: Instant) {
         if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL {
             self.reset();
         }
@@ -139,9 +139,9 @@ mod tests {
         let backlog = Backlog::default();
         let lags = [1_000, 900, 1_050, 950, 870, 0];
         assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
-        backlog.note_active(Instant(STALL));
+        backlog.record_active(Instant(STALL));
         assert_eq!(backlog.arrivals(500), 500);
-        backlog.note_active(Instant(3 * STALL));
+        backlog.record_active(Instant(3 * STALL));
         assert_eq!((backlog.arrivals(500), backlog.reduce(100, 400)), (0, 100));
     }
 

@@ -178,9 +178,9 @@ impl Sender {
         batches.flushes -= usize::from(closed);
         let is_sending = !plan.sends.is_empty() || !plan.unregistered.is_empty();
         if let Some(transaction) = transaction.as_mut().filter(|_| is_sending) {
-            transaction.note_sent();
+            transaction.record_sent();
         }
-        plan.expired.iter().for_each(|(_, error)| state.note_failure(error));
+        plan.expired.iter().for_each(|(_, error)| state.record_failure(error));
         drop(state);
         for node in missing.into_inner() {
             self.connect(node);
@@ -347,7 +347,7 @@ impl Sender {
         let view = self.shared.cluster.view();
         let led = |of: &TopicPartition| view.partition(of).and_then(|p| p.leader) == Some(node);
         if error.is_retriable() {
-            self.shared.state.lock().batches.note_blocked(led, &error);
+            self.shared.state.lock().batches.record_blocked(led, &error);
             self.refresh(Duration::ZERO, Vec::new());
         } else {
             self.shared.abandon(led, &error);

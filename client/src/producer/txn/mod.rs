@@ -75,7 +75,7 @@ impl Producer {
         if let Err(error) = &sent
             && !error.is_retriable()
         {
-            self.shared.state.lock().note_failure(error);
+            self.shared.state.lock().record_failure(error);
         }
         sent
     }
@@ -161,7 +161,7 @@ impl State {
     /// that a concurrent commit cannot miss the loss.
     pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
         self.batches.queue(&batch.partition).fail_batch(batch, certain);
-        self.note_failure(error);
+        self.record_failure(error);
     }
 
     /// Removes the waiting batches of these partitions, which the caller must fail.
@@ -172,15 +172,15 @@ impl State {
     ) -> Vec<Batch> {
         let abandoned = self.batches.abandon(which);
         if !abandoned.is_empty() {
-            self.note_failure(error);
+            self.record_failure(error);
         }
         abandoned
     }
 
     /// Marks the current transaction, if there is one, as failed, so that it cannot be committed.
-    pub(super) fn note_failure(&mut self, error: &Error) {
+    pub(super) fn record_failure(&mut self, error: &Error) {
         if let Some(transaction) = &mut self.transaction {
-            transaction.note_failure(error);
+            transaction.record_failure(error);
         }
     }
 

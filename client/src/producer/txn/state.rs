@@ -116,7 +116,7 @@ impl Transaction {
     }
 
     /// Notes that records are being sent, or that partitions are being added to the transaction.
-    pub(in crate::producer) fn note_sent(&mut self) {
+    pub(in crate::producer) fn record_sent(&mut self) {
         self.is_touched = true;
     }
 
@@ -184,7 +184,7 @@ impl Transaction {
     }
 
     /// Notes that part of the transaction is lost, so that it cannot be committed. Only the first error is kept.
-    pub(super) fn note_failure(&mut self, error: &Error) {
+    pub(super) fn record_failure(&mut self, error: &Error) {
         let (Phase::Open(failure) | Phase::Closed(failure)) = &mut self.phase else { return };
         if is_fatal(error) && error.code() != Some(ErrorCode::InvalidProducerEpoch) {
             self.phase = Phase::Lost(error.clone());
@@ -255,11 +255,11 @@ mod tests {
         let identity = Identity { id: ProducerId(1), epoch: ProducerEpoch(0) };
         transaction.initialized(Session { identity, version: TransactionVersion::Two });
         transaction.begin().expect("the producer is initialized");
-        transaction.note_sent();
+        transaction.record_sent();
         transaction.close().expect("it is open");
         assert!(transaction.takes_records().is_err());
         assert!(transaction.touch().is_err(), "nor offsets");
-        transaction.note_failure(&Error::refused("write", ErrorCode::MessageTooLarge, None));
+        transaction.record_failure(&Error::refused("write", ErrorCode::MessageTooLarge, None));
         assert!(transaction.commit().is_err(), "a record was lost");
         assert!(transaction.abort().expect("it can be aborted").is_some());
     }
@@ -270,10 +270,10 @@ mod tests {
         let identity = Identity { id: ProducerId(1), epoch: ProducerEpoch(0) };
         transaction.initialized(Session { identity, version: TransactionVersion::Two });
         transaction.begin().expect("the producer is initialized");
-        transaction.note_sent();
+        transaction.record_sent();
         let late = Error::refused("write", ErrorCode::RequestTimedOut, None);
         assert!(late.is_retriable());
-        transaction.note_failure(&late);
+        transaction.record_failure(&late);
         transaction.close().expect("it is open");
         let refused = transaction.commit().expect_err("a record is lost");
         assert!(!refused.is_retriable(), "{refused}");

@@ -89,7 +89,7 @@ impl Member {
     async fn turn(&mut self) {
         let max_wait = Duration::from_millis(self.rng.random_range(10..600));
         let polled = self.consumer.poll(max_wait).await;
-        self.note_ownership();
+        self.record_ownership();
         let records = match polled {
             Ok(records) => records,
             Err(error) => {
@@ -110,7 +110,7 @@ impl Member {
         }
     }
 
-    fn note_ownership(&mut self) {
+    fn record_ownership(&mut self) {
         let partitions = self.consumer.assignment();
         let Some(generation) = self.consumer.generation() else { return };
         let now = self.consumer.group_metadata().ok().map(|identity| (identity, partitions.len()));

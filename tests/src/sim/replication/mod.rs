@@ -131,11 +131,11 @@ impl World {
         *self.fault_counts.entry(step.name).or_default() += 1;
         let event = Event::Struck(format!("{}: {what}", step.name));
         self.events.push(Timed { at: self.control.now().0, event });
-        self.note_acknowledged();
+        self.record_acknowledged();
         self.check()
     }
 
-    fn note_acknowledged(&mut self) {
+    fn record_acknowledged(&mut self) {
         for node in self.nodes.values() {
             let known = self.acknowledged.len();
             self.acknowledged.extend(node.acknowledged_records(offset(known)));

@@ -121,7 +121,7 @@ impl Assembly {
     fn check_commits(&mut self, topic: &Topic, reported: &Reported) {
         for (index, partition) in topic.numbered() {
             if !reported.quiet.contains(&(index, partition.leader_epoch)) {
-                self.note_flaw(topic, index, "has committed a transaction, or has not reported");
+                self.record_flaw(topic, index, "has committed a transaction, or has not reported");
             }
         }
     }
@@ -132,7 +132,7 @@ impl Assembly {
             let lacks_commit =
                 image.trash().history(id).is_some_and(|it| it.has_commit(producer, index));
             if let Some(topic) = image.topics().by_id(id).filter(|_| lacks_commit) {
-                self.note_flaw(
+                self.record_flaw(
                     topic,
                     index,
                     "has yet to write a commit that it missed in the trash",
@@ -148,7 +148,7 @@ impl Assembly {
                 self.backup.coordinators.push(coordinator);
             } else {
                 self.missing_coordinators.insert((place.0, index));
-                self.note_flaw(topic, index, "has not reported its offsets");
+                self.record_flaw(topic, index, "has not reported its offsets");
             }
         }
     }
@@ -165,7 +165,7 @@ impl Assembly {
                 Some(log) => self.backup.logs.push(log),
                 None if is_backed_up(&topic.name) => {
                     self.add_missing_log(image, place, Coverage::Behind);
-                    self.note_flaw(topic, index, "has no leader, or its uploads are behind");
+                    self.record_flaw(topic, index, "has no leader, or its uploads are behind");
                 }
                 None => self.add_missing_log(image, place, Coverage::Excluded),
             }
@@ -182,7 +182,7 @@ impl Assembly {
         ));
     }
 
-    fn note_flaw(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
+    fn record_flaw(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
         self.flaw.get_or_insert_with(|| format!("{}-{index} {what}", topic.name));
     }
 }

@@ -145,7 +145,7 @@ impl Trash {
         self.deleted.remove(&id).is_some()
     }
 
-    pub(super) fn note_purged(&mut self, &PurgedTopicRecord { number, id }: &PurgedTopicRecord) {
+    pub(super) fn record_purged(&mut self, &PurgedTopicRecord { number, id }: &PurgedTopicRecord) {
         self.forget_purge(id);
         self.purged.insert(id, number);
         self.purges.insert(number, id);
@@ -173,12 +173,12 @@ impl Trash {
         self.histories.insert(*id, history);
     }
 
-    pub(super) fn note_marker(&mut self, record: &MissedMarkerRecord) {
+    pub(super) fn record_marker(&mut self, record: &MissedMarkerRecord) {
         let history = self.histories.get_mut(&record.id).expect("the topic has a history");
         history.markers.insert((record.marker.producer, record.epoch), record.marker.clone());
     }
 
-    pub(super) fn note_restored(&mut self, record: &RestoredTopicRecord) {
+    pub(super) fn record_restored(&mut self, record: &RestoredTopicRecord) {
         self.restored.insert(record.id, record.restored.clone());
     }
 
@@ -231,7 +231,7 @@ impl Image {
             self.remove_topic(id);
         }
         self.remote.forget_topic(id);
-        self.trash.note_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
+        self.trash.record_purged(&PurgedTopicRecord { number: self.trash.last_purge() + 1, id });
     }
 
     pub(super) fn trash_topic(&mut self, record: &TrashTopicRecord) {

@@ -98,7 +98,7 @@ pub(in crate::api) fn log_in(
                 code: *code,
                 reason,
             };
-            broker.access.refusals.note_failed_login(login, context.now.instant);
+            broker.access.refusals.record_failed_login(login, context.now.instant);
             broker.access.record_failed_login(
                 &client,
                 &peer.listener,
@@ -107,7 +107,7 @@ pub(in crate::api) fn log_in(
             );
         }
         (_, Ok(_)) if peer.login.session().is_some() => {
-            broker.access.refusals.note_login(&client);
+            broker.access.refusals.record_login(&client);
             broker.access.record_login(&client, &peer.listener, true);
         }
         _ => {}

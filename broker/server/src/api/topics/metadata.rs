@@ -112,7 +112,7 @@ impl Api for MetadataRequest {
         let Some(activity) = call.peer.activity() else { return stage };
         let broker = Arc::clone(call.broker);
         stage.map(move |response| {
-            note_missing(&broker, &activity, is_wanted, &response);
+            record_missing(&broker, &activity, is_wanted, &response);
             response
         })
     }
@@ -155,7 +155,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         if let Some(activity) = activity {
             let now = broker.platform.clock.instant();
             for (topic, error) in refused.iter().take(NAMED_MAX) {
-                broker.access.refusals.note_failed_creation(
+                broker.access.refusals.record_failed_creation(
                     &activity.name,
                     topic,
                     &error.message,
@@ -180,7 +180,7 @@ fn wants_creation(request: &MetadataRequest, version: i16) -> bool {
 
 /// Records the missing topics for the health report, because a producer sends no records until it knows a leader. A tool that only looks for a
 /// topic has neither written it nor `wants_creation`.
-fn note_missing(
+fn record_missing(
     broker: &Broker,
     activity: &Activity,
     wants_creation: bool,
@@ -195,7 +195,7 @@ fn note_missing(
         if wants_creation || activity.has_written(topic) {
             let now = broker.platform.clock.instant();
             let error = (protocol::ApiKey::Metadata, code);
-            broker.access.refusals.note_missing_topic(&activity.name, error, topic, now);
+            broker.access.refusals.record_missing_topic(&activity.name, error, topic, now);
         }
     }
 }

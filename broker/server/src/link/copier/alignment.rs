@@ -21,7 +21,7 @@ impl Copier {
             let read = at.last_epoch;
             let leader = assigned.source_epoch;
             if at.last_epoch == LeaderEpoch::NONE {
-                self.note_aligned(work);
+                self.record_aligned(work);
             } else if leader != LeaderEpoch::NONE && leader < read {
                 self.is_stale.store(true, Ordering::Relaxed);
                 let problem = format!(
@@ -39,13 +39,13 @@ impl Copier {
             match answer {
                 Ok(Some(end)) => self.compare(work, end).await,
                 // The source keeps no epochs, or is older than Kafka 2.3. A fetch still detects a log that is shorter than the copy.
-                Ok(None) | Err(client::Error::Unsupported { .. }) => self.note_aligned(work),
+                Ok(None) | Err(client::Error::Unsupported { .. }) => self.record_aligned(work),
                 Err(error) => self.fail_at_source(work.0.hosted.key(), &error),
             }
         }
     }
 
-    fn note_aligned(&mut self, (assigned, at): &Work) {
+    fn record_aligned(&mut self, (assigned, at): &Work) {
         self.state(assigned.hosted.key()).aligned = Some((at.leader_epoch, assigned.source_epoch));
     }
 
@@ -60,7 +60,7 @@ impl Copier {
         let has_new_leader = assigned.source_epoch > at.last_epoch;
         match diverged {
             None => {}
-            Some(None) => self.note_aligned(work),
+            Some(None) => self.record_aligned(work),
             Some(Some((offset, true))) if has_new_leader => self.move_end(work, offset).await,
             Some(Some((offset, _))) => self.stop(work, offset).await,
         }

@@ -124,12 +124,12 @@ impl CheckpointGuard<'_> {
 
     /// Removes a log, because it has left the dir or a new log is about to take its name.
     pub(crate) fn forget(&self, id: &TopicPartition) -> io::Result<()> {
-        self.note_gone(id);
+        self.record_gone(id);
         self.save()
     }
 
     /// Removes a log with the next save.
-    pub(crate) fn note_gone(&self, id: &TopicPartition) {
+    pub(crate) fn record_gone(&self, id: &TopicPartition) {
         self.dir.points().forget(id);
     }
 
@@ -229,7 +229,7 @@ impl LogDir {
 
     /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the point cannot apply to
     /// a later log with the same name. The point becomes durable with the next call to [`Self::write_cleaner_points`].
-    pub(crate) fn note_cleaner_point(&self, id: &TopicPartition, point: Offset) {
+    pub(crate) fn record_cleaner_point(&self, id: &TopicPartition, point: Offset) {
         self.points().set(Checkpoint::Cleaner, id, Some(point));
     }
 

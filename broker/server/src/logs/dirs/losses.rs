@@ -18,7 +18,7 @@ use super::{LogDirId, LogDirs, LogsError};
 impl LogDirs {
     /// Compares the dirs with their last known state, and records in each one which dirs belong together, so that a later start notices
     /// a missing one. `has_replicas` is true if the metadata assigns this broker any replica. If not, an empty dir is not a loss.
-    pub(crate) fn note_siblings(
+    pub(crate) fn record_siblings(
         &mut self,
         metadata_log_dir: &Path,
         metadata_id: Option<dir::DirectoryId>,
@@ -38,7 +38,7 @@ impl LogDirs {
         for (dir, freshness) in self.dirs.iter_mut().zip(found) {
             dir.freshness = freshness;
         }
-        self.note_process(process, |freshness| freshness)?;
+        self.record_process(process, |freshness| freshness)?;
         // The loss is now recorded, and must not be detected again once the replicas have caught up.
         for (dir, own) in self.stores().zip(&stored) {
             if own.of(dir) < known.of(dir) {
@@ -50,23 +50,23 @@ impl LogDirs {
         *self.generations.lock() = known;
         // If a broker is unregistered, the controller forgets its last process. Only the generations can then reveal a restored backup.
         self.outdate_copies();
-        Ok(dir::note_siblings(&all, metadata_log_dir, metadata_id)?)
+        Ok(dir::record_siblings(&all, metadata_log_dir, metadata_id)?)
     }
 
     /// Marks the dirs as current for the next start, because the controller now knows which replicas are incomplete.
     pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
         match self.iter().all(|dir| dir.freshness == Freshness::Current) {
             true => Ok(()),
-            false => self.note_process(process, |_| Freshness::Current),
+            false => self.record_process(process, |_| Freshness::Current),
         }
     }
 
-    fn note_process(
+    fn record_process(
         &self,
         process: Process,
         freshness: impl Fn(Freshness) -> Freshness,
     ) -> io::Result<()> {
-        self.iter().try_for_each(|dir| dir.store.note_process(process, freshness(dir.freshness)))
+        self.iter().try_for_each(|dir| dir.store.record_process(process, freshness(dir.freshness)))
     }
 
     /// Begins the next generation of a dir, if it has sibling dirs that can record the generation. Blocks.

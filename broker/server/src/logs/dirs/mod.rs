@@ -241,7 +241,7 @@ impl LogDirs {
             }
             Ok(log)
         });
-        opened.inspect_err(|error| self.note_unopened(found, error))
+        opened.inspect_err(|error| self.record_unopened(found, error))
     }
 
     /// Returns the id of the topic that a log belongs to, if its directory names it.

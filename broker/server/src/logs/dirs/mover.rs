@@ -184,7 +184,7 @@ impl Job {
         let [source, target] = partitions.dirs.lock_both_checkpoints([self.source, pending.target]);
         let switched = self.switch_locked(&guard, [&source, &target]);
         if pending.hosted.log_dir() != pending.target && !partitions.dirs.is_unopened(id) {
-            target.note_gone(id);
+            target.record_gone(id);
         }
         switched
     }

@@ -60,7 +60,7 @@ impl LogDirs {
         if self[log_dir].is_outdated() && log.complete_at.is_some() {
             log = self[log_dir].store.distrust(&log)?;
         }
-        self.note_trashed(log_dir, log);
+        self.record_trashed(log_dir, log);
         Ok(())
     }
 
@@ -70,12 +70,12 @@ impl LogDirs {
         let moved = self[log_dir].store.trash(&log);
         // The rename may have succeeded although its sync has failed.
         if self[log_dir].store.trashed_files(&log).is_ok() {
-            self.note_trashed(log_dir, log);
+            self.record_trashed(log_dir, log);
         }
         moved
     }
 
-    fn note_trashed(&self, log_dir: LogDirId, log: TrashedLog) {
+    fn record_trashed(&self, log_dir: LogDirId, log: TrashedLog) {
         let files = self[log_dir].store.trashed_files(&log).unwrap_or_default();
         let bytes = files.iter().sum();
         let inodes = files.len() as u64 + 1;

@@ -17,7 +17,7 @@ pub(super) struct Unopened {
 }
 
 impl LogDirs {
-    pub(super) fn note_unopened(&self, found: &FoundLog, error: &OpenError) {
+    pub(super) fn record_unopened(&self, found: &FoundLog, error: &OpenError) {
         let is_transient = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
         let is_damaged = !matches!(error, OpenError::Io(_) | OpenError::OldFormat { .. });
         let why = Unopened { log_dir: found.log_dir, is_transient, is_damaged };

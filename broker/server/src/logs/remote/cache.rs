@@ -143,7 +143,7 @@ impl Cache {
     }
 
     /// Logs an attempt to read records that the store should have.
-    pub(crate) fn note_missing(&self, place: &dyn Display, problem: &dyn Display) {
+    pub(crate) fn record_missing(&self, place: &dyn Display, problem: &dyn Display) {
         let (mut next_warning, now) = (self.next_warning.lock(), self.clock.instant());
         if now >= *next_warning {
             *next_warning = now.after(WARNING_INTERVAL);

@@ -108,7 +108,7 @@ impl Partitions {
     }
 
     /// Adds a locked partition to the next round, if it has something to propose.
-    pub(in crate::logs) fn note_proposal(
+    pub(in crate::logs) fn record_proposal(
         &self,
         hosted: &HostedPartition,
         partition: &Partition,

@@ -85,7 +85,7 @@ impl Uploads {
     }
 
     /// Notes that a leader has found no intact remote segment with these offsets. It reports that within a second.
-    pub(crate) fn note_damage(&self, range: RemoteOffsetRange) {
+    pub(crate) fn record_damage(&self, range: RemoteOffsetRange) {
         self.repairs.found.lock().insert(range);
     }
 
@@ -219,7 +219,7 @@ impl Uploader {
             work_item.dismiss();
             return;
         }
-        partitions.note_proposal(hosted, &partition, config);
+        partitions.record_proposal(hosted, &partition, config);
         if listings::is_needed(&partition, config) {
             uploads.listings.wanted.push(hosted.key());
         }

@@ -385,7 +385,7 @@ impl Cleaner<'_> {
             Ok(mut partition) if partition.is_in_service() => {
                 // The next round can then remove the tombstones that this one has seen.
                 partition.await_upload(point, config.delete_retention_ms);
-                self.partitions.dirs[hosted.log_dir()].note_cleaner_point(&hosted.id, point);
+                self.partitions.dirs[hosted.log_dir()].record_cleaner_point(&hosted.id, point);
             }
             _ => return Outcome::Postponed,
         }

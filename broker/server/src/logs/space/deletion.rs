@@ -192,7 +192,7 @@ impl Partitions {
                 // A tiered topic must not lose its history for the sake of a few records that are on their way to the store.
                 let awaits_upload = self.expects_offloads((hosted, &*partition), config);
                 let lacks_headroom =
-                    partition.note_pressure(replica, config.min_insync_replicas, now)
+                    partition.record_pressure(replica, config.min_insync_replicas, now)
                         && !awaits_upload;
                 let circumstances =
                     BrokerFacts { lacks_headroom, ..self.circumstances(hosted, config) };

@@ -91,10 +91,10 @@ impl Partitions {
             let before = state(&partition);
             match self.retain(hosted, partition.unnoticed(), &work_item.config) {
                 Ok(deadline) if state(&partition) == before => work_item.end(deadline),
-                Ok(_) => hosted.note_change(),
+                Ok(_) => hosted.record_change(),
                 Err(error) => {
                     warn!(partition = %hosted.id, %error, "cannot delete old segments");
-                    hosted.note_change();
+                    hosted.record_change();
                 }
             }
         }
@@ -121,7 +121,7 @@ impl Partitions {
             // A copy refuses both.
             _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
         }
-        self.note_proposal(hosted, partition, config);
+        self.record_proposal(hosted, partition, config);
         if partition.log().suspect_from().is_some() {
             // Its files are the evidence of the damage.
             return Ok(Some(NEXT_PASS));

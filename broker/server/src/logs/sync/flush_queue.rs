@@ -105,7 +105,7 @@ impl FlushQueue {
 
     /// Schedules a lazy sync for an append that no request waits for.
     pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
-        if hosted.note_lazy_sync() {
+        if hosted.record_lazy_sync() {
             let mut noted = self.noted.lock();
             if noted.is_empty() {
                 self.first_noted.notify_one();

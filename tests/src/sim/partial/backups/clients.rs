@@ -147,7 +147,7 @@ impl Client {
             let ends = forward(&producer, &records, INVOICES).await?;
             attempt(producer.send_offsets_to_transaction(&ends, &group)).await?;
             self.commit(&producer, INVOICES).await?;
-            self.note_commit(CONVERTERS, &ends);
+            self.record_commit(CONVERTERS, &ends);
             done.extend(ends);
             self.pause(300).await;
         }
@@ -171,7 +171,7 @@ impl Client {
             done.extend(ends.clone());
             attempt(try_join_all(COPIERS.map(|group| admin.commit_offsets(group, &ends)))).await?;
             for group in COPIERS {
-                self.note_commit(group, &ends);
+                self.record_commit(group, &ends);
             }
             self.count_write(COPIES);
             self.pause(200).await;
@@ -206,7 +206,7 @@ impl Client {
         Some(())
     }
 
-    fn note_commit(&self, group: &'static str, ends: &Committed) {
+    fn record_commit(&self, group: &'static str, ends: &Committed) {
         let commits =
             ends.iter().map(|(of, it)| Commit { group, of: of.clone(), offset: it.offset });
         self.ledger.lock().commits.extend(commits.map(|commit| (Instant::now(), commit)));

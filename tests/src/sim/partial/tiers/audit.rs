@@ -119,7 +119,7 @@ impl Audit {
         for (offset, mark) in marks(content.slice(..length))? {
             if offset >= remote_segment.first {
                 ensure!(offset == next, "it has offset {offset} in place of {next}");
-                self.ledger.book().note_uploaded(offset, mark)?;
+                self.ledger.book().record_uploaded(offset, mark)?;
                 next = offset.next();
             }
         }

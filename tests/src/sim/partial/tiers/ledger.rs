@@ -110,7 +110,7 @@ impl Book {
     }
 
     /// Notes a record of a remote segment that counts.
-    pub(super) fn note_uploaded(&mut self, offset: Offset, mark: Option<Mark>) -> Result<()> {
+    pub(super) fn record_uploaded(&mut self, offset: Offset, mark: Option<Mark>) -> Result<()> {
         self.compare(offset, mark)?;
         self.uploaded.insert(offset, mark);
         Ok(())

@@ -28,7 +28,7 @@ impl FetchContext {
             plan,
         ) {
             Ok(chunk) => {
-                pass.note_remote(chunk.bytes.len());
+                pass.record_remote(chunk.bytes.len());
                 records.memory =
                     Some(self.memory_pool.reserve(MemoryCategory::Responses, chunk.bytes.len()));
                 (records.bytes, records.aborted) = (chunk.bytes, chunk.aborted);

@@ -263,7 +263,7 @@ impl FetchContext {
                     (self.parameters(&image), visits.pass.has_headroom());
                 let mut session = session.lock();
                 if session.partitions() > 0 {
-                    visits.pass.note_unvisited();
+                    visits.pass.record_unvisited();
                 }
                 session.pass(parameters, has_headroom, |key, wanted, subscription| {
                     self.visit(&mut visits, (key.clone(), wanted), Some(subscription));

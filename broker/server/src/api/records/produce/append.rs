@@ -57,7 +57,7 @@ impl ProduceContext {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
-                    self.note_refusal(
+                    self.record_refusal(
                         &refused,
                         name.as_str(),
                         hosted.as_ref().map(|topic| &topic.name),
@@ -139,9 +139,9 @@ impl ProduceContext {
         }
         drop(partition);
         let Produced { appended, awaited, wants_sync } =
-            produced.map_err(|error| self.note_failure(&hosted, error, bytes))?;
-        self.note_append(&hosted, bytes, records);
-        self.note_write(&hosted, bytes as usize, durability.acks);
+            produced.map_err(|error| self.record_failure(&hosted, error, bytes))?;
+        self.record_append(&hosted, bytes, records);
+        self.record_write(&hosted, bytes as usize, durability.acks);
         if wants_sync && !awaited.is_some_and(|awaited| awaited.needs_sync) {
             broker.partitions.flush_queue.note(&hosted);
         }
@@ -206,14 +206,19 @@ impl ProduceContext {
             return Ok(Some(producer));
         }
         // The refusal must expire, even if nothing is ever appended.
-        hosted.note_change();
+        hosted.record_change();
         let message =
             "the client's producer ids and groups have used up its part of client.memory.max.bytes";
         Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
     }
 
     /// Records a failed append, and returns its error code.
-    fn note_failure(&self, hosted: &HostedPartition, error: ProduceError, bytes: u64) -> ErrorCode {
+    fn record_failure(
+        &self,
+        hosted: &HostedPartition,
+        error: ProduceError,
+        bytes: u64,
+    ) -> ErrorCode {
         match error {
             ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
             ProduceError::Append(error) => {
@@ -227,7 +232,7 @@ impl ProduceContext {
         }
     }
 
-    fn note_append(&self, hosted: &HostedPartition, bytes: u64, records: u64) {
+    fn record_append(&self, hosted: &HostedPartition, bytes: u64, records: u64) {
         hosted.metrics.bytes_in.add(bytes);
         hosted.traffic.bytes_in.add(bytes);
         hosted.metrics.records_in.add(records);
@@ -236,27 +241,27 @@ impl ProduceContext {
         }
     }
 
-    fn note_write(&self, hosted: &HostedPartition, bytes: usize, acks: Acks) {
+    fn record_write(&self, hosted: &HostedPartition, bytes: usize, acks: Acks) {
         let Some(activity) = &self.activity else { return };
         activity.note_bytes(&hosted.id.topic, Direction::In, bytes);
-        if let Some(now) = activity.note_write(hosted.topic_id, acks) {
+        if let Some(now) = activity.record_write(hosted.topic_id, acks) {
             self.broker.access.writers.note(hosted.topic_id, activity, now);
         }
     }
 
     /// Records an error. `requested` is the name in the request, and `topic` is that of the topic on this broker.
-    fn note_refusal(&self, refused: &Refused, requested: &str, topic: Option<&TopicName>) {
+    fn record_refusal(&self, refused: &Refused, requested: &str, topic: Option<&TopicName>) {
         let Some(activity) = &self.activity else { return };
         let code = refused.code;
-        activity.note_error(ApiKey::Produce, code, topic);
+        activity.record_error(ApiKey::Produce, code, topic);
         let topic = topic.map_or(requested, TopicName::as_str);
         let now = self.broker.platform.clock.instant();
         let refusals = &self.broker.access.refusals;
         match code {
             ErrorCode::UnknownTopicOrPartition => {
-                refusals.note_missing_topic(&activity.name, (ApiKey::Produce, code), topic, now);
+                refusals.record_missing_topic(&activity.name, (ApiKey::Produce, code), topic, now);
             }
-            _ => refusals.note_write(&activity.name, (code, refused.fault()), topic, now),
+            _ => refusals.record_write(&activity.name, (code, refused.fault()), topic, now),
         }
     }
 }

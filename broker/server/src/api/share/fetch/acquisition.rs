@@ -110,7 +110,7 @@ impl Acquisition {
         let first = state.fetches % places.len().max(1);
         places.rotate_left(first);
         state.fetches += 1;
-        let quick_records = if fetches { state.pace.note_fetch(Instant::now()) } else { 0 };
+        let quick_records = if fetches { state.pace.record_fetch(Instant::now()) } else { 0 };
         drop(state);
         let memory = call.peer.memory_pool(&broker).reserve(MemoryCategory::Responses, 0);
         let affordable_bytes = affordable_bytes(memory.memory_pool());
@@ -239,7 +239,7 @@ impl Acquisition {
             }
         }
         if let records @ 1.. = self.deliveries.values().flatten().map(Delivery::records).sum() {
-            self.session.state.lock().pace.note_delivery(Instant::now(), records);
+            self.session.state.lock().pace.record_delivery(Instant::now(), records);
         }
         self.deliveries.extend(
             queue_slots

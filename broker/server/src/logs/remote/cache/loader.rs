@@ -138,8 +138,8 @@ async fn complete(partitions: &Partitions, remote: &Remote, key: Key, load: Load
         Err(_) => None,
     };
     if let Some(Err(problem)) = &decoded {
-        cache.note_missing(&name.key(), problem);
-        remote.uploads.note_damage(RemoteOffsetRange::of_remote_segment(&name));
+        cache.record_missing(&name.key(), problem);
+        remote.uploads.record_damage(RemoteOffsetRange::of_remote_segment(&name));
     }
     let now = cache.clock.instant();
     let (content, bytes) = decoded.and_then(Result::ok).unwrap_or((Content::Failed(now), 0));

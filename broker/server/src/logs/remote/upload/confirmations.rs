@@ -54,10 +54,10 @@ async fn confirm(uploader: &Uploader, hosted: &HostedPartition) -> Result<(), St
         remote.uploads.confirmations.backoff.succeed();
         if let Integrity::Damaged(problem) = integrity {
             warn!(partition = %hosted.id, remote_segment = %name.key(), %problem, "a remote segment is damaged, so its records stay on the disks");
-            remote.uploads.note_damage(RemoteOffsetRange::of_remote_segment(&name));
+            remote.uploads.record_damage(RemoteOffsetRange::of_remote_segment(&name));
             break;
         }
-        hosted.upload.note_confirmed(epoch, name.remote_segment.end);
+        hosted.upload.record_confirmed(epoch, name.remote_segment.end);
         partitions.want_retention();
     }
     Ok(())

@@ -185,7 +185,7 @@ fn is_log_start(hosted: &HostedPartition, offset: Offset) -> bool {
 
 /// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing proves that a remote segment is missing.
 fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
-    hosted.upload.note_failed_seek();
+    hosted.upload.record_failed_seek();
     let Seek::Offset(offset) = wanted else { return };
     let Ok(partition) = hosted.lock_briefly() else { return };
     let Some(tier) = partition.tier().filter(|tier| tier.is_listed()) else { return };
@@ -193,6 +193,6 @@ fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
         uploader
             .remote
             .uploads
-            .note_damage(RemoteOffsetRange { partition: hosted.key(), epoch_range });
+            .record_damage(RemoteOffsetRange { partition: hosted.key(), epoch_range });
     }
 }

@@ -91,11 +91,11 @@ impl UploadProgress {
         self.0.lock().take_if(|notes| notes.follower_repair.is_none());
     }
 
-    pub(super) fn note_failed_read(&self) {
+    pub(super) fn record_failed_read(&self) {
         self.with(|notes| notes.failed_at = Some(Instant::now()));
     }
 
-    pub(super) fn note_hurried_remote_segment(&self) {
+    pub(super) fn record_hurried_remote_segment(&self) {
         self.with(|notes| notes.hurried_at = Some(Instant::now()));
     }
 
@@ -111,7 +111,7 @@ impl UploadProgress {
         self.with(|notes| notes.seek.take())
     }
 
-    pub(super) fn note_failed_seek(&self) {
+    pub(super) fn record_failed_seek(&self) {
         self.with(|notes| notes.seek_failed_at = Some(Instant::now()));
     }
 
@@ -123,7 +123,7 @@ impl UploadProgress {
         self.with(|notes| notes.confirmation_target)
     }
 
-    pub(super) fn note_confirmed(&self, epoch: LeaderEpoch, end: Offset) {
+    pub(super) fn record_confirmed(&self, epoch: LeaderEpoch, end: Offset) {
         self.with(|notes| {
             notes.confirmation = Some(Confirmation { epoch, end, at: Instant::now() })
         });

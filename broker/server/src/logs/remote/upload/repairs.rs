@@ -103,7 +103,7 @@ fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOff
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
         // Without the lock, a reader of the old name reports the damage again, and a garbage collection ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
-        if partition.note_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
+        if partition.record_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
             hosted.review_for(MaintenanceTask::Upload);
         }
     }

@@ -98,14 +98,14 @@ impl Uploader {
             .blocking(move |it| pack(it, &held, wanted.from, records, choose_epoch_range))
             .await;
         let Ok(Some((name, parts))) = packed else {
-            hosted.upload.note_failed_read();
+            hosted.upload.record_failed_read();
             return;
         };
         if self.put(&name.key(), parts).await.is_err() {
             return;
         }
         if upload.is_awaited && name.remote_segment.bytes < object_bytes {
-            hosted.upload.note_hurried_remote_segment();
+            hosted.upload.record_hurried_remote_segment();
         }
         // Without the lock, the next attempt repeats this one.
         if let Ok(mut partition) = hosted.lock_briefly() {

@@ -52,7 +52,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Notes that a round has failed.
-    pub(super) fn note_failure(&mut self) {
+    pub(super) fn record_failure(&mut self) {
         self.is_complete = false;
     }
 

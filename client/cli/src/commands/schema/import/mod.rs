@@ -100,7 +100,7 @@ impl Import {
                 return Err(failure);
             }
             print_error(failure);
-            importer.journal.note_failure();
+            importer.journal.record_failure();
             if let Err(failure) = importer.target.restore_modes().await {
                 print_error(failure);
             }
@@ -114,7 +114,7 @@ impl Importer<'_> {
         let scopes = snapshot::scopes(source).await?;
         let wanted = Snapshot::read(source, &scopes).await?.without_inherited_modes();
         let mut present = Snapshot::read(target.endpoint(), &scopes).await?;
-        target.note_modes(&wanted, &mut present);
+        target.record_modes(&wanted, &mut present);
         journal.begin_round();
         let diverged = Versions::new(&wanted, &present, target, journal).copy().await?;
         let findings = Findings { wanted: &wanted, present: &present, diverged: &diverged };

@@ -41,7 +41,7 @@ impl Target {
     }
 
     /// Remembers the modes to restore. An import that was killed has left subjects in the mode IMPORT, which is not their own.
-    pub(super) fn note_modes(&mut self, wanted: &Snapshot, present: &mut Snapshot) {
+    pub(super) fn record_modes(&mut self, wanted: &Snapshot, present: &mut Snapshot) {
         self.modes.clear();
         present.settings.retain(|key, fields| {
             let (Setting::Mode, Some(scope)) = key else { return true };
