@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::codec::{self, ApiBody, RequestBody};
 use protocol::fields::text;
-use protocol::guard::{self, GuardProblem};
 use protocol::ids::{TopicName, TopicPartition};
+use protocol::validator::{self, ValidationProblem};
 use protocol::{ApiKey, ErrorCode, StrBytes, header, messages, versions};
 
 /// The last version of OffsetCommit and OffsetFetch with topic names. Later ones only use topic ids, but a group may
@@ -47,7 +47,7 @@ pub(crate) fn encode<R: Call>(
     let frame = frame.map_err(|error| error.to_string())?;
     // These are large and frequent, and name only topics. DescribeCluster carries the extensions, which have their own limits.
     let is_exempt = matches!(R::KEY, ApiKey::Produce | ApiKey::Fetch | ApiKey::DescribeCluster);
-    if !is_exempt && frame.len() > guard::STRING_BYTES_MAX {
+    if !is_exempt && frame.len() > validator::STRING_BYTES_MAX {
         check_strings(R::KEY, version, &frame.clone().into_bytes())?;
     }
     Ok(frame.into_vec())
@@ -57,8 +57,10 @@ pub(crate) fn encode<R: Call>(
 fn check_strings(key: ApiKey, version: i16, frame: &Bytes) -> Result<(), String> {
     let mut body = frame.slice(protocol::frame::SIZE_LEN..);
     header::decode_request_head(&mut body).map_err(|error| error.to_string())?;
-    match guard::check(key, version, &body) {
-        Err(error) if matches!(error.problem, GuardProblem::TooLong(_)) => Err(error.to_string()),
+    match validator::check(key, version, &body) {
+        Err(error) if matches!(error.problem, ValidationProblem::TooLong(_)) => {
+            Err(error.to_string())
+        }
         _ => Ok(()),
     }
 }

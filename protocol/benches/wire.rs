@@ -10,7 +10,7 @@ use sapwood_protocol::frame::{FrameDecoder, FrameLimits};
 use sapwood_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use sapwood_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use sapwood_protocol::messages::{FetchResponse, ProduceRequest, TopicName};
-use sapwood_protocol::{ApiKey, guard, header};
+use sapwood_protocol::{ApiKey, header, validator};
 
 const PRODUCE: i16 = 9;
 const FETCH: i16 = 12;
@@ -39,7 +39,7 @@ fn decode_produce(criterion: &mut Criterion) {
         let frame = produce_frame(partitions, len);
         let mut body = frame.clone();
         header::decode_request_head(&mut body).expect("has a header");
-        group.bench_function(format!("head, guard and decode: {name}"), |bench| {
+        group.bench_function(format!("head, validator and decode: {name}"), |bench| {
             bench.iter(|| {
                 let mut frame = frame.clone();
                 let head = header::decode_request_head(&mut frame).expect("has a header");
@@ -48,8 +48,8 @@ fn decode_produce(criterion: &mut Criterion) {
                 black_box(request)
             });
         });
-        group.bench_function(format!("guard alone: {name}"), |bench| {
-            bench.iter(|| guard::check(ApiKey::Produce, PRODUCE, black_box(&body)));
+        group.bench_function(format!("validator alone: {name}"), |bench| {
+            bench.iter(|| validator::check(ApiKey::Produce, PRODUCE, black_box(&body)));
         });
     }
 }

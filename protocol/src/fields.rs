@@ -39,7 +39,7 @@ pub trait Field: Sized {
         }
     }
 
-    /// Returns the total number of elements in its lists. The limits of extensions need it, because the guard does not look into them.
+    /// Returns the total number of elements in its lists. The limits of extensions need it, because the validator does not look into them.
     fn elements(&self) -> usize {
         0
     }
@@ -70,7 +70,7 @@ impl Reader {
         Self { bytes, version, is_flexible, memory_left: usize::MAX }
     }
 
-    /// Limits the memory of the decoded lists and tagged fields, for input that the guard has not checked.
+    /// Limits the memory of the decoded lists and tagged fields, for input that the validator has not checked.
     pub(crate) fn with_memory_max(self, bytes: usize) -> Self {
         Self { memory_left: bytes, ..self }
     }
@@ -91,7 +91,7 @@ impl Reader {
         T::read(self)
     }
 
-    /// Decodes an array in a message that the guard has checked. Preallocates the vector, since growing it is three times as slow.
+    /// Decodes an array in a message that the validator has checked. Preallocates the vector, since growing it is three times as slow.
     pub(crate) fn nullable_array<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, FieldError>,

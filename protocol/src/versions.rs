@@ -8,7 +8,7 @@
 //! requests differ. Rows marked `own` include versions that the crate's codec lacks: their bodies are in `message/own`. Rows marked `layout` have
 //! structs of our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
-//! After changing a row, run `protocol/generate-schemas` to update the guard.
+//! After changing a row, run `protocol/generate-schemas` to update the validator.
 
 use std::ops::RangeInclusive;
 

@@ -1,6 +1,6 @@
-//! Decodes arbitrary bytes as a request frame: the header, and then the body if the guard (`protocol::guard`) accepts it.
+//! Decodes arbitrary bytes as a request frame: the header, and then the body if the validator (`protocol::validator`) accepts it.
 //!
-//! A body that the guard accepts must decode. libFuzzer's limit on single allocations (`-malloc_limit_mb`) checks that
+//! A body that the validator accepts must decode. libFuzzer's limit on single allocations (`-malloc_limit_mb`) checks that
 //! declared lengths are not trusted when memory is reserved. The crate's tests check that decoding uses at most forty times
 //! the request size in memory.
 #![no_main]
@@ -13,7 +13,7 @@ use protocol::{ApiKey, messages::*};
 
 fn decodes<R: RequestBody>(version: i16, body: &mut Bytes) {
     if let Err(DecodeError::Malformed { problem, .. }) = decode_request::<R>(version, body) {
-        panic!("the guard accepted it, but it does not decode: {problem}");
+        panic!("the validator accepted it, but it does not decode: {problem}");
     }
 }
 
@@ -45,6 +45,6 @@ fuzz_target!(|data: &[u8]| {
         ApiKey::DescribeTopicPartitions => {
             decodes::<DescribeTopicPartitionsRequest>(head.version, body);
         }
-        _ => _ = protocol::guard::check(key, head.version, body),
+        _ => _ = protocol::validator::check(key, head.version, body),
     }
 });

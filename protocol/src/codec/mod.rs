@@ -1,7 +1,7 @@
 //! Encodes and decodes messages: frames with a header and a body.
 //!
 //! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and copies nothing, but trusts
-//! its input: it reserves memory for as many elements as a peer declares. So each body must pass the [`guard`] before it is
+//! its input: it reserves memory for as many elements as a peer declares. So each body must pass the [`validator`] before it is
 //! decoded. The `own` module implements the versions that are too new for the crate. Versions that are too old are translated.
 //!
 //! Decoded strings and records share the frame's memory. Copy a string that outlives its request, because it would keep the
@@ -21,8 +21,8 @@ pub use own::offsets_max;
 
 use crate::denial::MissingPermission;
 use crate::frame::SIZE_LEN;
-use crate::guard::{self, GuardError, GuardProblem};
 use crate::header::{self, HeaderError};
+use crate::validator::{self, ValidationError, ValidationProblem};
 use crate::{ApiKey, versions};
 
 /// The struct of a request or response. Every row of the table in [`versions`] has one of each.
@@ -43,7 +43,7 @@ pub trait RequestBody: ApiBody {
 
 /// The codec of a body. Most bodies use the codec of the `kafka-protocol` crate.
 pub trait Wire: Sized {
-    /// Decodes the body from the front of `body`, which must have passed the guard.
+    /// Decodes the body from the front of `body`, which must have passed the validator.
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String>;
 
     /// Encodes the body.
@@ -61,7 +61,7 @@ fn read_by_crate<T: Decodable + ApiBody>(body: &mut Bytes, version: i16) -> Resu
         return T::decode(body, version).map_err(|error| error.to_string());
     }
     let mut rest: &[u8] = body;
-    let translated = guard::translate(T::KEY, T::IS_REQUEST, (version, oldest), &mut rest);
+    let translated = validator::translate(T::KEY, T::IS_REQUEST, (version, oldest), &mut rest);
     body.advance(body.len() - rest.len());
     read_by_crate(&mut translated.ok_or(UNTRANSLATABLE)?.into(), oldest)
 }
@@ -78,7 +78,7 @@ fn write_by_crate<T: Encodable + ApiBody>(
     let mut newer = ChunkWriter::new(Vec::new());
     write_by_crate(body, &mut newer, oldest)?;
     let newer = newer.finish().ok_or(UNTRANSLATABLE)?.into_bytes().slice(SIZE_LEN..);
-    let translated = guard::translate(T::KEY, T::IS_REQUEST, (oldest, version), &mut &*newer);
+    let translated = validator::translate(T::KEY, T::IS_REQUEST, (oldest, version), &mut &*newer);
     out.put_shared(&translated.ok_or(UNTRANSLATABLE)?.into());
     Ok(())
 }
@@ -152,11 +152,11 @@ pub enum DecodeError {
     Version { key: ApiKey, version: i16 },
     /// The body has invalid lengths, or is not of this type.
     #[error(transparent)]
-    Guard(#[from] GuardError),
+    Validation(#[from] ValidationError),
     /// The header is damaged.
     #[error(transparent)]
     Header(#[from] HeaderError),
-    /// The codec rejected a body that the guard had accepted. This is a bug in a schema.
+    /// The codec rejected a body that the validator had accepted. This is a bug in a schema.
     #[error("{key:?} version {version}: {problem}")]
     Malformed { key: ApiKey, version: i16, problem: String },
 }
@@ -182,34 +182,34 @@ pub fn decode_request<R: RequestBody>(version: i16, body: &mut Bytes) -> Result<
     check(version, body)?.decode()
 }
 
-/// A body that has passed the guard but is not decoded yet, so that its cost can be checked first.
+/// A body that has passed the validator but is not decoded yet, so that its cost can be checked first.
 #[derive(Debug)]
 pub struct Checked<'a, B> {
     body: &'a mut Bytes,
     version: i16,
-    measure: guard::Measure,
+    measure: validator::Measure,
     kind: PhantomData<fn() -> B>,
 }
 
-/// Checks the body at the front of `body` with the guard. In requests, text that is not UTF-8 is replaced, as in Kafka.
+/// Checks the body at the front of `body` with the validator. In requests, text that is not UTF-8 is replaced, as in Kafka.
 pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B>, DecodeError> {
     let key = B::KEY;
     if !versions::is_supported(key, version) {
         return Err(DecodeError::Version { key, version });
     }
     let measure = match B::IS_REQUEST {
-        true => match guard::measure(key, version, body) {
-            Err(GuardError { problem: GuardProblem::Text, .. })
-                if body.len() <= guard::REPLACED_BYTES_MAX =>
+        true => match validator::measure(key, version, body) {
+            Err(ValidationError { problem: ValidationProblem::Text, .. })
+                if body.len() <= validator::REPLACED_BYTES_MAX =>
             {
-                *body = Bytes::from(guard::replace_text(key, version, body)?);
-                guard::measure(key, version, body)?
+                *body = Bytes::from(validator::replace_text(key, version, body)?);
+                validator::measure(key, version, body)?
             }
             checked => checked?,
         },
-        false => guard::Measure {
-            elements: guard::check_response(key, version, body)?,
-            ..guard::Measure::default()
+        false => validator::Measure {
+            elements: validator::check_response(key, version, body)?,
+            ..validator::Measure::default()
         },
     };
     Ok(Checked { body, version, measure, kind: PhantomData })
@@ -222,7 +222,7 @@ impl<B: ApiBody> Checked<'_, B> {
     }
 
     /// Returns the measure of a request. Of a response, only the elements are counted.
-    pub fn measure(&self) -> guard::Measure {
+    pub fn measure(&self) -> validator::Measure {
         self.measure
     }
 

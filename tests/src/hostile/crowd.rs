@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use protocol::guard::schema::{Element, Field, Kind};
+use protocol::validator::schema::{Element, Field, Kind};
 use protocol::{ApiKey, varint, versions};
 use uuid::Uuid;
 

@@ -1,8 +1,8 @@
-//! The schemas of the extensions. The guard does not look into these requests, so it has none for them.
+//! The schemas of the extensions. The validator does not look into these requests, so it has none for them.
 
 use bytes::Bytes;
 use protocol::extension::*;
-use protocol::guard::schema::{Field, Kind, array, array_of, field, inline};
+use protocol::validator::schema::{Field, Kind, array, array_of, field, inline};
 use protocol::{ApiKey, codec};
 
 use super::crowd::Crowd;

@@ -21,7 +21,7 @@ use std::time::Duration;
 use protocol::fields::text;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::{ApiVersionsRequest, FetchRequest, TopicName};
-use protocol::{ApiKey, guard};
+use protocol::{ApiKey, validator};
 use uuid::Uuid;
 
 pub use self::crowd::Crowd;
@@ -184,7 +184,7 @@ fn waiting_fetch(wait: Duration) -> Vec<u8> {
 
 /// Returns the crowds for each shape that an API has in these versions. The newest version with a shape stands for the others.
 fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<Crowd>> {
-    let fields = guard::request_schema(key).expect("each API has a schema").fields;
+    let fields = validator::request_schema(key).expect("each API has a schema").fields;
     let mut versions: Vec<_> = versions.rev().collect();
     versions.dedup_by_key(|version| Shape::of(key, *version, fields));
     versions.into_iter().map(|version| Crowd::all(key, version, fields)).collect()
@@ -192,7 +192,7 @@ fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<Crowd>> {
 
 #[cfg(test)]
 mod tests {
-    use protocol::guard::GuardProblem;
+    use protocol::validator::ValidationProblem;
     use protocol::versions::SUPPORTED;
 
     use super::*;
@@ -202,10 +202,10 @@ mod tests {
         let mut problems = Vec::new();
         let all = SUPPORTED.iter().flat_map(|(key, versions)| shapes(*key, versions.clone()));
         for crowd in all.flatten() {
-            match guard::check(crowd.api, crowd.version, &crowd.body(100, 1, &[])) {
+            match validator::check(crowd.api, crowd.version, &crowd.body(100, 1, &[])) {
                 Ok(0..=100) => {}
                 // The broker refuses this attack before it decodes it.
-                Err(error) if error.problem == GuardProblem::TooExpensive => {}
+                Err(error) if error.problem == ValidationProblem::TooExpensive => {}
                 other => problems.push(format!("{crowd}: {other:?}")),
             }
         }
@@ -238,7 +238,7 @@ mod tests {
             name.contains("subtopologies.source_topics and") && name.ends_with("changelog_topics")
         };
         let pair = crowds.iter().find(is_pair).expect("sources and changelogs are a pair");
-        assert_eq!(guard::check(pair.api, 0, &pair.body(1001, 1, &[])), Ok(1001));
+        assert_eq!(validator::check(pair.api, 0, &pair.body(1001, 1, &[])), Ok(1001));
     }
 
     #[test]

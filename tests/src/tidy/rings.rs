@@ -43,7 +43,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
 
 /// The files that implement the injected disk, or have a module with a crate's name, each with the forbidden names that it may use.
 const EXCEPTIONS: &[(&str, &[&str])] = &[
-    ("protocol/src/guard", &["schemas"]),
+    ("protocol/src/validator", &["schemas"]),
     ("protocol/src/kraft", &["schemas"]),
     ("storage/src/disk", &["libc"]),
     ("storage/src/disk/os", &["std::fs", "memmap2", "rustix"]),

@@ -41,7 +41,7 @@ pub(super) trait Api:
     /// The feature that the cluster must have enabled, and the function that checks this.
     const FEATURE: Option<Feature> = None;
 
-    /// Counts the items inside tagged fields that the guard does not know, and so has not counted.
+    /// Counts the items inside tagged fields that the validator does not know, and so has not counted.
     fn tagged_items(&self) -> usize {
         0
     }

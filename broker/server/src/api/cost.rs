@@ -1,7 +1,7 @@
 //! The memory that a request takes until its response is complete, as far as it is known before decoding.
 
 use bytes::Bytes;
-use protocol::guard::{self, GuardError, GuardProblem, Measure};
+use protocol::validator::{self, Measure, ValidationError, ValidationProblem};
 use protocol::{ApiKey, ErrorCode, extension, header};
 use tracing::warn;
 
@@ -109,15 +109,15 @@ pub fn of_frame(frame: &Bytes) -> usize {
     let mut body = frame.clone();
     let Ok(head) = header::decode_request_head(&mut body) else { return frame.len() };
     let Some(key) = head.supported_key() else { return frame.len() };
-    match guard::measure(key, head.version, &body) {
+    match validator::measure(key, head.version, &body) {
         Ok(measure) => of_body(key, frame.len(), measure),
         // The body is copied, with three bytes for each invalid one. Only that copy can be measured, so assume the worst.
-        Err(GuardError { problem: GuardProblem::Text, .. })
-            if body.len() <= guard::REPLACED_BYTES_MAX =>
+        Err(ValidationError { problem: ValidationProblem::Text, .. })
+            if body.len() <= validator::REPLACED_BYTES_MAX =>
         {
             let worst = Measure {
                 elements: frame.len(),
-                decoded_bytes: guard::decoded_bytes_max(frame.len()),
+                decoded_bytes: validator::decoded_bytes_max(frame.len()),
                 text_bytes: 3 * frame.len(),
                 outer_elements: frame.len(),
                 options: 2,
@@ -138,12 +138,12 @@ pub(crate) fn of_small_frame(frame: &Bytes) -> usize {
     frame.len()
 }
 
-/// Returns the cost of a request that the guard has measured. The results of its items take about as much as the decoded items.
+/// Returns the cost of a request that the validator has measured. The results of its items take about as much as the decoded items.
 pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
     let copies = match key {
         // Records are not copied.
         ApiKey::Produce => 0,
-        // The guard does not look into the tagged field of an extension.
+        // The validator does not look into the tagged field of an extension.
         ApiKey::DescribeCluster => extension::decoded_bytes_max(size),
         _ => BYTES_COPIES * size.saturating_sub(measure.text_bytes + PLAIN_BYTES),
     };

@@ -35,7 +35,7 @@ use crate::telemetry::Metrics;
 /// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
 const INLINE_ITEMS_MAX: usize = 1_000;
 
-/// The same limit for the size of an extension, whose items the guard cannot count.
+/// The same limit for the size of an extension, whose items the validator cannot count.
 const INLINE_EXTENSION_BYTES_MAX: usize = 16 << 10;
 
 /// An entry in the list of APIs.

@@ -1,0 +1,53 @@
+//! The schemas of ShareGroupDescribe.
+//!
+//! `protocol/generate-schemas` generates this file from Apache Kafka's definitions. Do not edit it.
+
+use crate::validator::schema::*;
+use crate::messages::share;
+
+pub(super) const REQUEST: Schema = flexible_from(
+    0,
+    &[field("group_ids", array(STRING)), field("include_authorized_operations", BOOL)],
+);
+
+pub(super) const RESPONSE: Schema = flexible_from(
+    0,
+    &[
+        field("throttle_time_ms", INT32),
+        field(
+            "groups",
+            array_of::<share::DescribedGroup>(&[
+                field("error_code", INT16),
+                field("error_message", STRING).nullable(0),
+                field("group_id", STRING),
+                field("group_state", STRING),
+                field("group_epoch", INT32),
+                field("assignment_epoch", INT32),
+                field("assignor_name", STRING),
+                field(
+                    "members",
+                    array_of::<share::Member>(&[
+                        field("member_id", STRING),
+                        field("rack_id", STRING).nullable(0),
+                        field("member_epoch", INT32),
+                        field("client_id", STRING),
+                        field("client_host", STRING),
+                        field("subscribed_topic_names", array(STRING)),
+                        field(
+                            "assignment",
+                            inline(&[field(
+                                "topic_partitions",
+                                array_of::<share::NamedPartitions>(&[
+                                    field("topic_id", UUID),
+                                    field("topic_name", STRING),
+                                    field("partitions", array(INT32)),
+                                ]),
+                            )]),
+                        ),
+                    ]),
+                ),
+                field("authorized_operations", INT32),
+            ]),
+        ),
+    ],
+);

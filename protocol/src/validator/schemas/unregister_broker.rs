@@ -1,0 +1,16 @@
+//! The schemas of UnregisterBroker.
+//!
+//! `protocol/generate-schemas` generates this file from Apache Kafka's definitions. Do not edit it.
+
+use crate::validator::schema::*;
+
+pub(super) const REQUEST: Schema = flexible_from(0, &[field("broker_id", INT32)]);
+
+pub(super) const RESPONSE: Schema = flexible_from(
+    0,
+    &[
+        field("throttle_time_ms", INT32),
+        field("error_code", INT16),
+        field("error_message", STRING).nullable(0),
+    ],
+);
