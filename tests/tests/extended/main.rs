@@ -17,8 +17,8 @@ mod many_topics;
 #[cfg(target_os = "linux")]
 mod memory_pools;
 mod metrics_limits;
+mod mutations;
 mod pipelines;
-mod planted;
 mod queues;
 mod schemas;
 mod scrubber;

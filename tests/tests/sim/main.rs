@@ -1,6 +1,6 @@
 //! Runs brokers under simulation (docs/internals/testing.md): whatever goes wrong, they keep all promises to clients.
 
-mod planted;
+mod mutations;
 
 use std::ops::Range;
 

@@ -5,34 +5,34 @@ use std::path::Path;
 use std::process::Command;
 
 use sapwood_tests::process::{target_dir, workspace};
-use sapwood_tests::sim::{By, SWITCH, planted_faults};
+use sapwood_tests::sim::{By, SWITCH, mutations};
 
-/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_PLANTED=n` selects one.
+/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_MUTATION=n` selects one.
 #[test]
 #[ignore = "soak tier"]
-fn every_planted_fault_is_detected() {
-    let home = target_dir().join("planted");
+fn every_mutation_is_detected() {
+    let home = target_dir().join("mutations");
     let tree = home.join("tree");
     copy_sources(&tree);
-    for (number, planted) in planted_faults().enumerate() {
-        let file = tree.join(planted.file);
+    for (number, mutation) in mutations().enumerate() {
+        let file = tree.join(mutation.file);
         let source = fs::read_to_string(&file).expect("the file was copied");
-        let with_fault = source.replace(&planted.text(), &planted.switched(number));
+        let with_fault = source.replace(&mutation.text(), &mutation.switched(number));
         fs::write(&file, with_fault).expect("the copy is writable");
     }
     let wanted = std::env::var(SWITCH)
         .ok()
-        .map(|one| one.parse::<usize>().expect("SAPWOOD_PLANTED must be a number"));
+        .map(|one| one.parse::<usize>().expect("SAPWOOD_MUTATION must be a number"));
     let mut missed = Vec::new();
-    for (number, planted) in planted_faults().enumerate() {
+    for (number, mutation) in mutations().enumerate() {
         if wanted.is_none_or(|wanted| wanted == number) {
-            match first_failing_seed(&tree, &home, number, planted.by) {
+            match first_failing_seed(&tree, &home, number, mutation.by) {
                 // A row of the table in docs/internals/testing.md.
                 Some(seed) => {
-                    let simulation = test_of(planted.by).replace('_', " ");
-                    println!("| {number} | {} | {simulation} | {} |", planted.fault, seed + 1);
+                    let simulation = test_of(mutation.by).replace('_', " ");
+                    println!("| {number} | {} | {simulation} | {} |", mutation.fault, seed + 1);
                 }
-                None => missed.push(planted.fault),
+                None => missed.push(mutation.fault),
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Planted faults: deliberate bugs that test the simulation, which must find each of them.
+//! Mutations: deliberate bugs that test the simulation, which must find each of them.
 //!
 //! One build contains them all, and [`SWITCH`] selects the one that is active.
 
@@ -14,7 +14,7 @@ mod registry;
 mod tiers;
 
 /// The environment variable with the number of the active fault.
-pub const SWITCH: &str = "SAPWOOD_PLANTED";
+pub const SWITCH: &str = "SAPWOOD_MUTATION";
 
 /// The simulation that finds a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,9 +55,9 @@ pub enum By {
     DamagedObjects,
 }
 
-/// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
+/// A mutation: an expression or statement in the production code, and the faulty version that replaces it.
 #[derive(Clone, Copy, Debug)]
-pub struct Planted {
+pub struct Mutation {
     /// The description of the fault.
     pub fault: &'static str,
     /// The simulation that finds it.
@@ -70,7 +70,7 @@ pub struct Planted {
     pub wrong: &'static str,
 }
 
-impl Planted {
+impl Mutation {
     /// Returns the text as it appears in the production code.
     pub fn text(&self) -> String {
         self.place.replace(['«', '»'], "")
@@ -87,8 +87,8 @@ impl Planted {
     }
 }
 
-/// Returns all planted faults. The descriptions say which of them were real bugs once.
-pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
+/// Returns all mutations. The descriptions say which of them were real bugs once.
+pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
     [
         broker::FAULTS,
         cluster::FAULTS,

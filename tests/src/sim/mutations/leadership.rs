@@ -1,79 +1,79 @@
-//! The planted faults of handovers and leases (docs/decisions/handovers.md, docs/decisions/leases.md).
+//! The mutations of handovers and leases (docs/decisions/handovers.md, docs/decisions/leases.md).
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "a planned change of leader has no handover (was a real bug)",
         by: By::Handovers,
         file: "broker/engine/src/controller/handovers.rs",
         place: "if «topic.is_internal()» {",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a leader appends while it hands over",
         by: By::Handovers,
         file: "broker/engine/src/partition/handover.rs",
         place: "leader.is_sealed = «true»;",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a handover does not wait for the successor",
         by: By::Handovers,
         file: "broker/engine/src/partition/handover.rs",
         place: "if «!self.is_linked()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a handover does not wait for the pending acknowledgements",
         by: By::Handovers,
         file: "broker/engine/src/partition/handover.rs",
         place: "«self.waiters.is_watched(Watch::Acknowledged)»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a lease never expires (was a real bug)",
         by: By::Cuts,
         file: "broker/server/src/peers/lease.rs",
         place: "if «expires_at == NEVER» {",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a lease outlasts the session if the active controller is cut off (found by a seed)",
         by: By::Cuts,
         file: "broker/server/src/peers/lease.rs",
         place: "duration: «session - margin»,",
         wrong: "session",
     },
-    Planted {
+    Mutation {
         fault: "a leader stops serving when only the controllers are down",
         by: By::Cuts,
         file: "broker/server/src/peers/lease.rs",
         place: "if «contacts.unanswered_since.is_some()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a coordinator ignores its lease (was a real bug)",
         by: By::Cuts,
         file: "broker/server/src/coordinators/coordinator_map.rs",
         place: "set_lease(«has_lease», &mut outputs)",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a broker without a lease names itself as the leader (was a real bug)",
         by: By::Cuts,
         file: "broker/server/src/api/topics/metadata.rs",
         place: "if let Some(redirect) = «broker.peers.lease.redirect()» {",
         wrong: "None",
     },
-    Planted {
+    Mutation {
         fault: "a leader stays although its followers cannot fetch (was a real bug)",
         by: By::Cuts,
         file: "broker/engine/src/controller/stalled_fetches.rs",
         place: "if «stalled.is_empty()» {",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "min.acks has no effect",
         by: By::Cuts,
         file: "broker/server/src/api/records/produce/append.rs",

@@ -1,149 +1,149 @@
-//! The planted faults that lose records without a reason (docs/decisions/deletion.md).
+//! The mutations that lose records without a reason (docs/decisions/deletion.md).
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "the time of a file limits the age of its records (was a real bug)",
         by: By::Losses,
         file: "storage/src/log/ages.rs",
         place: "«largest.filter(|largest| largest.get() >= 0).map_or_else(|| segment.write_time(), Ok)»",
         wrong: "segment.write_time().map(|it| largest.unwrap_or(it).min(TimestampMs(it.get() + 3_600_000)))",
     },
-    Planted {
+    Mutation {
         fault: "the only broker trusts a clock that has just jumped forward",
         by: By::Losses,
         file: "broker/server/src/peers/clock_check.rs",
         place: "&& «elapsed < CORRECTION»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the disk of one follower costs all replicas their records (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",
         place: "pressed().count() > «leader.spare_replicas(min_in_sync)»",
         wrong: "0",
     },
-    Planted {
+    Mutation {
         fault: "records are deleted although the disk stays under pressure (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/budget.rs",
         place: "&& «least - self.free <= expendable»",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "the cluster's default takes records of a topic that keeps them for good (was a real bug)",
         by: By::Losses,
         file: "broker/config/src/topic.rs",
         place: "is_none() && «!inherits_retention(overrides)»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a budget takes records that are younger than retention.min.ms (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
         place: "budget_bytes.is_some() => {\n            «keeping_young(wanted.min(last_stable))»",
         wrong: "Some(wanted.min(last_stable))",
     },
-    Planted {
+    Mutation {
         fault: "an early deletion is not reported",
         by: By::Losses,
         file: "broker/server/src/logs/space/deletion.rs",
         place: "if «!deleted.is_empty()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "no limit applies to an undeleted topic (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
         place: "_ if «is_damaged» || is_unlisted => None",
         wrong: "is_damaged || is_undeleted",
     },
-    Planted {
+    Mutation {
         fault: "a new retention.ms is ignored after an undelete (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/controller/configs.rs",
         place: ".filter(|_| «**key == *\"retention.ms\"»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "one disk purges a deleted topic for all brokers (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/controller/deletions.rs",
         place: "match «topic.partitions.iter().all(survives)» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the trash does not yield to inodes (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
         place: "if «inodes.is_short()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a test suite's empty topics push another deleted topic out of the trash",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
         place: "«remains.of(it.topic.id).written / inodes»",
         wrong: "0",
     },
-    Planted {
+    Mutation {
         fault: "the trash does not count against the quotas of its tenant (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/eviction.rs",
         place: "«held.saturating_sub(limit)»",
         wrong: "0",
     },
-    Planted {
+    Mutation {
         fault: "a broker that was down during a purge keeps its copy (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/image/trash.rs",
         place: "«self.purged.get(&id).is_some()»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a deleted topic misses the markers of its transactions (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/image/trash.rs",
         place: "«lacks».then_some(",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "an undeleted partition aborts a transaction that has committed (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/image/history.rs",
         place: "if «it.commits» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "an undeleted partition takes writes before its old transactions have ended (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/lifecycle/reconciler.rs",
         place: "«self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut held)»;",
         wrong: "self.broker.partitions.undeleted.lock().insert(hosted.id.clone(), Arc::clone(&hosted));",
     },
-    Planted {
+    Mutation {
         fault: "a renamed topic does not wait for a transaction that knows its former name",
         by: By::Losses,
         file: "broker/engine/src/metadata/image/history.rs",
         place: "name.is_none_or(|name| «self.is_renamed(name)»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a renamed topic drops new records as duplicates of old ones (found by a seed)",
         by: By::Losses,
         file: "broker/engine/src/partition/restored.rs",
         place: "if «is_old && goes_back» &&",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a disk that has just recovered still counts as under pressure",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",
         place: "«it.last_report >= first_report»",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a restart trusts the date that a wrong clock has given to a deletion",
         by: By::Losses,
         file: "broker/server/src/logs/space/trash.rs",

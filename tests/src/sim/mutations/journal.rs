@@ -1,44 +1,44 @@
-//! The planted faults of the write-ahead journal.
+//! The mutations of the write-ahead journal.
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "a write to the journal is acknowledged before its sync",
         by: By::Journal,
         file: "storage/src/journal/writer.rs",
         place: "«self.file.sync().map_err(io::Error::other)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "the journal reuses the space of logs that are not synced yet",
         by: By::Journal,
         file: "storage/src/journal/backlog.rs",
         place: "self.tail = «self.logs.values().map(|log| log.since).min()»;",
         wrong: "None",
     },
-    Planted {
+    Mutation {
         fault: "the journal replays a truncated batch",
         by: By::Journal,
         file: "storage/src/log/journaling.rs",
         place: "«id.revoke(self.disk(), &self.dir)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "the journal replays an entry into a recreated topic",
         by: By::Journal,
         file: "storage/src/log/open.rs",
         place: "self.opening, «self.fresh»)?;",
         wrong: "self.fresh.map(|_| LogId(crc32fast::hash(self.dir.as_os_str().as_encoded_bytes()).into()))",
     },
-    Planted {
+    Mutation {
         fault: "a log revokes its entries in the journal before it has synced them",
         by: By::Journal,
         file: "storage/src/log/journaling.rs",
         place: "if «self.offsets.flushed < self.offsets.durable» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the journal replays an entry into a compacted segment",
         by: By::Journal,
         file: "storage/src/log/compact.rs",
@@ -48,15 +48,15 @@ pub(super) const FAULTS: &[Planted] = &[
 ];
 
 /// The faults that only a copy of a log dir reveals.
-pub(super) const FAULTS_OF_COPIES: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS_OF_COPIES: &[Mutation] = &[
+    Mutation {
         fault: "the journal replays an entry onto other batches (was a real bug)",
         by: By::Copies,
         file: "storage/src/journal/target.rs",
         place: "if «self.has_other_batch(position, bytes)?» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the journal trusts the id that an earlier copy has left (was a real bug)",
         by: By::Copies,
         file: "storage/src/journal/replay.rs",

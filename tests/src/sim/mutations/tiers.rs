@@ -1,65 +1,65 @@
-//! The planted faults of logs and backups in an object store (docs/decisions/tiered-storage.md).
+//! The mutations of logs and backups in an object store (docs/decisions/tiered-storage.md).
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "the controller accepts the remote segments of a deposed leader",
         by: By::Tiers,
         file: "broker/engine/src/controller/remote.rs",
         place: "is_none_or(|it| «it.leader_epoch != leader_epoch»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a new leader compares only the length of its log with the remote one",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
         place: "is_comparable && «epoch != remote.last_epoch»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a leader removes local records whose remote segments are not committed",
         by: By::Tiers,
         file: "broker/engine/src/partition/deletion.rs",
         place: "self.local_start_within(wanted, «covered.min(confirmed)»)",
         wrong: "self.tier().map_or(local_start, |tier| tier.reach())",
     },
-    Planted {
+    Mutation {
         fault: "the garbage collection takes remote segments that the current leader may still commit",
         by: By::Tiers,
         file: "broker/engine/src/metadata/image/remote.rs",
         place: "(is_open && «is_ahead»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "retention.bytes counts records twice that are both local and in the store (KAFKA-20732)",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
         place: "{ remote_segment.bytes } else { «0» }",
         wrong: "remote_segment.bytes",
     },
-    Planted {
+    Mutation {
         fault: "a remote segment reaches beyond the last stable offset",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
         place: "next_end.unwrap_or_else(|| «self.compactable()»)",
         wrong: "self.offsets().high_watermark.min(self.offsets().synced)",
     },
-    Planted {
+    Mutation {
         fault: "a share group begins at the local start",
         by: By::TieredFeatures,
         file: "broker/server/src/queues/loading.rs",
         place: "OffsetReset::Earliest => return Ok(«offsets.start».get()),",
         wrong: "offsets.local_start",
     },
-    Planted {
+    Mutation {
         fault: "a broker trusts a folder that is not mounted",
         by: By::TieredFeatures,
         file: "broker/server/src/backups/confirmation.rs",
         place: "let is_own = «backup.is_some()» &&",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "each broker takes the steps of a backup at its own pace",
         by: By::Backups,
         file: "broker/server/src/backups/attempt.rs",
@@ -70,7 +70,7 @@ pub(super) const FAULTS: &[Planted] = &[
                 let request = TakeBackup { step: step as i8, attempt: this.number, series: Uuid::nil(), backup_generation }; \
                 drop(this.call(*to, step, &request).await); } })).await; }",
     },
-    Planted {
+    Mutation {
         fault: "a backup notes the offsets before all commits have ended",
         by: By::Backups,
         file: "broker/server/src/backups/attempt.rs",
@@ -83,7 +83,7 @@ pub(super) const FAULTS: &[Planted] = &[
                 drop(this.call(*to, step, request).await); \
                 this.call(*to, Step::Offsets, next).await })).await",
     },
-    Planted {
+    Mutation {
         fault: "a backup notes the offsets along with the records",
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
@@ -91,7 +91,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
                 broker.partitions.snapshot_logs(|topic| !is_schemas(topic))",
     },
-    Planted {
+    Mutation {
         fault: "a backup notes the offsets after the records",
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
@@ -99,28 +99,28 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
                 broker.partitions.snapshot_logs(is_schemas)",
     },
-    Planted {
+    Mutation {
         fault: "a backup ends at the high watermarks",
         by: By::Backups,
         file: "broker/server/src/logs/remote/incremental_segments/snapshot.rs",
         place: "let end = «offsets.end»;",
         wrong: "offsets.high_watermark.max(remote.end())",
     },
-    Planted {
+    Mutation {
         fault: "a backup begins while a commit writes its markers",
         by: By::Backups,
         file: "broker/engine/src/txn/machine.rs",
         place: "(«self.committing == 0»).then_some(self.commits)",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a backup relies on the delay of commits, without a second reading",
         by: By::Backups,
         file: "broker/server/src/coordinators/commit_hold.rs",
         place: "«self.drained.iter().filter_map(quiet).collect()»",
         wrong: "self.drained.iter().map(|(partition, first)| (*partition, first.epoch)).collect()",
     },
-    Planted {
+    Mutation {
         fault: "a backup accepts the report of a deposed leader",
         by: By::Backups,
         file: "broker/engine/src/metadata/backup/assembly.rs",
@@ -128,28 +128,28 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "let oldest = reported.logs.keys().find(|it| it.0 == place.0).copied(); \
                 oldest.and_then(|it| reported.logs.remove(&it))",
     },
-    Planted {
+    Mutation {
         fault: "the cleaner removes a tombstone before its upload",
         by: By::Backups,
         file: "broker/server/src/logs/space/cleaner.rs",
         place: "if has_backup { «partition.backed_up_to(remote)» }",
         wrong: "Offset(i64::MAX)",
     },
-    Planted {
+    Mutation {
         fault: "the garbage collection ignores foreign backups",
         by: By::Backups,
         file: "broker/server/src/backups/listing.rs",
         place: "self.has_own(remote) && «self.foreign(remote).is_empty()»",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "the garbage collection lists the backups before the remote segments",
         by: By::Backups,
         file: "broker/server/src/backups/garbage_collection.rs",
         place: "let listing = «Listing::fetch(&*remote.bucket).await?»;",
         wrong: "self.listing.clone()",
     },
-    Planted {
+    Mutation {
         fault: "a restore checks its backup before its announcement has arrived",
         by: By::Backups,
         file: "broker/server/src/restore/mod.rs",
@@ -160,78 +160,78 @@ pub(super) const FAULTS: &[Planted] = &[
 ];
 
 /// The faults of docs/decisions/damaged-objects.md.
-pub(super) const FAULTS_OF_DAMAGE: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS_OF_DAMAGE: &[Mutation] = &[
+    Mutation {
         fault: "records leave the disk before their remote segment is read back (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/offloads.rs",
         place: "partition.offload(reason, circumstances, «confirmed»)",
         wrong: "Offset(i64::MAX)",
     },
-    Planted {
+    Mutation {
         fault: "the check of a remote segment ignores its batches",
         by: By::DamagedObjects,
         file: "storage/src/remote/remote_segment_index.rs",
         place: "batches_crc != «crc32fast::hash(batches)»",
         wrong: "Self::decode(name, index)?.batches_crc",
     },
-    Planted {
+    Mutation {
         fault: "a leader repairs nothing (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/repairs.rs",
         place: "for key in «image.remote().damaged_partitions()»",
         wrong: "Vec::new()",
     },
-    Planted {
+    Mutation {
         fault: "a damaged copy of a compacted log stays",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/repairs.rs",
         place: "«partition.replace_remote_segments()»;",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "the garbage collection reads no object",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/garbage_collection.rs",
         place: "if «!was_damaged && turn != self.number % turns» {",
         wrong: "!was_damaged",
     },
-    Planted {
+    Mutation {
         fault: "the garbage collection does not check the objects of older backups",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/garbage_collection.rs",
         place: "missing_incremental_segments: «needs.incremental_segments.clone()»",
         wrong: "BTreeSet::new()",
     },
-    Planted {
+    Mutation {
         fault: "damage never ends",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/garbage_collection.rs",
         place: "«known\n                .remote_segments()\n                .without(&self.missing_remote_segments)»",
         wrong: "RemoteOffsetRanges::default()",
     },
-    Planted {
+    Mutation {
         fault: "a backup without its remote segments is shown as good (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/engine/src/metadata/damage.rs",
         place: "any(|needed| «self.remote_segments.overlaps(needed)»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a chain goes on after one of its incremental segments is corrupted",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/backup_coordinator.rs",
         place: "any(|key| «key.starts_with(&prefix)»)",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a listing ends at its first page",
         by: By::DamagedObjects,
         file: "broker/platform/src/store.rs",
         place: "self.next = «page.next»;",
         wrong: "None",
     },
-    Planted {
+    Mutation {
         fault: "a follower deletes the last copy of a damaged remote segment (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/replication/fetcher.rs",

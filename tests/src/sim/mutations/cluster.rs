@@ -1,247 +1,247 @@
-//! The planted faults in replication and in the controller, and those that were added later.
+//! The mutations in replication and in the controller, and those that were added later.
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "a replica outside the ISR may become the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
         place: "filter(stays).or_else(|| best(«&isr»));",
         wrong: "&partition.replicas",
     },
-    Planted {
+    Mutation {
         fault: "a transaction marker is acknowledged before it is replicated",
         by: By::Cluster,
         file: "broker/server/src/api/transactions/write_txn_markers.rs",
         place: "if let Some(awaited) = «produced.awaited» {",
         wrong: "None",
     },
-    Planted {
+    Mutation {
         fault: "a leader commits records alone although other replicas are eligible (KIP-966)",
         by: By::Cluster,
         file: "broker/engine/src/partition/leader.rs",
         place: "(self.settled, self.eligible) = (settled, «eligible»);",
         wrong: "Vec::new()",
     },
-    Planted {
+    Mutation {
         fault: "a leader trusts the position of a follower that has to truncate its log",
         by: By::Cluster,
         file: "broker/engine/src/partition/in_sync.rs",
         place: "if «self.follower_divergence(follower, wanted).is_some()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a coordinator returns state that is not committed yet",
         by: By::Cluster,
         file: "broker/engine/src/coordinator/host.rs",
         place: "match «release» {",
         wrong: "if records.is_empty() { Release::Now } else { release }",
     },
-    Planted {
+    Mutation {
         fault: "replicas stay eligible although enough others are in sync",
         by: By::Cluster,
         file: "broker/engine/src/controller/eligible.rs",
         place: "if isr.len() >= settled || «is_enough()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "replicas stay eligible when min.insync.replicas is lowered",
         by: By::Cluster,
         file: "broker/engine/src/controller/eligible.rs",
         place: "if «eligible(&topic.name, partition, next, draft).is_empty()» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a restarted broker joins the ISR with the position of its earlier process (KIP-903)",
         by: By::Replicas,
         file: "broker/engine/src/metadata/image/brokers.rs",
         place: "Some(broker) if «epoch.is_some_and(|epoch| broker.epoch != epoch)» => {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the controller accepts an ISR change with an outdated partition epoch (KIP-497)",
         by: By::Replicas,
         file: "broker/engine/src/controller/partitions.rs",
         place: "if «change.partition_epoch < partition.partition_epoch» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "acks=all does not wait for a replica whose ISR change is pending (KIP-497)",
         by: By::Cluster,
         file: "broker/engine/src/partition/replicas.rs",
         place: "|| «self.proposed.as_ref().is_some_and(|proposed| proposed.contains(&id))»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a member is assigned a partition that another member still owns (KIP-848)",
         by: By::Cluster,
         file: "broker/engine/src/group/consumer/reconcile.rs",
         place: "missing.partition(|partition| «is_taken(partition)»);",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a preferred replica outside the ISR is elected",
         by: By::Cluster,
         file: "broker/engine/src/controller/elections.rs",
         place: "«partition.isr.contains(id) && draft.condition(*id, key) == Some(Condition::Healthy)»",
         wrong: "draft.condition(*id, key) == Some(Condition::Healthy)",
     },
-    Planted {
+    Mutation {
         fault: "a recreated log uses the checkpoints of its predecessor",
         by: By::Cluster,
         file: "broker/server/src/logs/dirs/checkpoint_offsets.rs",
         place: "«self.set(checkpoint, id, None);»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a follower appends records from the leader of an earlier epoch",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
         place: "«self.check_following(epoch).map_err(AppendError::NotLeader)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "an unregistered broker does not recognize an older copy of a log dir (found by a seed)",
         by: By::Cluster,
         file: "broker/server/src/logs/dirs/losses.rs",
         place: "«self.outdate_copies();»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "an unregistered broker stays the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/brokers.rs",
         place: "draft.add(RemoveBrokerRecord { id });\n        «settle(ClusterEvent::StatusChanged(id), draft);»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a reassignment removes the old replicas before all new ones are in sync",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
         place: "if !are_enough || !«without(adding, removing).iter().all(|id| confirmed.contains(&id))» {",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a replica that is removed and added again joins the ISR with the position of its deleted log (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
         place: "if stays && «!partition.replicas.iter().any(is_removed)» {",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a broker does not report the replicas that it has lost (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/lost_replicas.rs",
         place: "if counts && «self.has_lost(&id, topic.id, partition)» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a commit is acknowledged although an eligible leader replica has not synced it (found by a seed)",
         by: By::Replicas,
         file: "broker/engine/src/partition/leader.rs",
         place: "{ «in_sync.min(self.eligible_synced)» }",
         wrong: "in_sync",
     },
-    Planted {
+    Mutation {
         fault: "the loss of a partition directory before the first checkpoint goes unnoticed (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/reconciler.rs",
         place: "if «self.folders.unlisted.contains(&hosted.id)» {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a leader assumes that an unanswered ISR proposal failed when a later one is rejected (was a real bug)",
         by: By::Replicas,
         file: "broker/engine/src/partition/in_sync.rs",
         place: "let is_unverified = «proposal.is_unverified»;",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a reassignment deletes complete replicas in favor of one that has just lost its disk (found by a seed)",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
         place: "if «removes_complete» && !confirmed",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/logs/space/deletion.rs",
         place: "date: «self.services.peers.trusted_date()»,",
         wrong: "Some(self.services.platform.clock.wall())",
     },
-    Planted {
+    Mutation {
         fault: "DeleteRecords is answered before the followers have deleted the records (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/partition/deletion.rs",
         place: "«leader.lowest_start(self.start_on_disk())»",
         wrong: "self.start_on_disk()",
     },
-    Planted {
+    Mutation {
         fault: "an older copy of a log dir counts as complete",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/lost_replicas.rs",
         place: "is_cut || «dirs[hosted.log_dir()].is_outdated()»",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a replica that has lost its disk stays eligible (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
         place: "without(&then, «lost.as_slice()»)",
         wrong: "&[]",
     },
-    Planted {
+    Mutation {
         fault: "an unclean election chooses the shortest log (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/replication/leaderless.rs",
         place: "|one, other| «other.cmp(one)»",
         wrong: "one.cmp(other)",
     },
-    Planted {
+    Mutation {
         fault: "a restarted broker leaves the ISR although no leader is alive (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
         place: "«matches!(event, ClusterEvent::Emptied(_))»",
         wrong: "matches!(event, ClusterEvent::Emptied(_)) || (partition.isr.len() > 1 && matches!(event, ClusterEvent::Restarted(_)))",
     },
-    Planted {
+    Mutation {
         fault: "recovery does not sync the name of a new segment (found by a seed)",
         by: By::Broker,
         file: "storage/src/log/recover.rs",
         place: "its name.\n        «self.files.disk().sync_dir(self.dir)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a wrong clock is trusted because it matches an outdated reading of another clock (found by a seed)",
         by: By::Cluster,
         file: "broker/server/src/peers/clock_check.rs",
         place: "&& «comparison.majority == Majority::Settled»",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "records that a coordinator's timer writes are not synced (found by a seed)",
         by: By::Broker,
         file: "broker/server/src/coordinators/coordinator_map.rs",
         place: "«self.flush_queue.note(&self.hosted);»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a follower truncates its log for the leader of an earlier epoch",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
         place: "«self.check_following(epoch).map_err(TruncationError::NotFollowing)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a truncation does not lower the recovery point",
         by: By::Cluster,
         file: "broker/server/src/logs/truncation.rs",
         place: "let lower = |end| «guard.lower(&held.id, end)»;",
         wrong: "Ok(())",
     },
-    Planted {
+    Mutation {
         fault: "a follower applies retention by its own clock (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/logs/space/retention.rs",
@@ -252,21 +252,21 @@ pub(super) const FAULTS: &[Planted] = &[
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \
                 end.is_some_and(|it| partition.delete(Reason::Leader(it.end), &circumstances).is_ok())",
     },
-    Planted {
+    Mutation {
         fault: "a follower compacts its log with records that the leader has not synced (found by a seed)",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
         place: "self.synced_by_all = «leader.synced.min(end)»;",
         wrong: "self.high_watermark",
     },
-    Planted {
+    Mutation {
         fault: "a leader forgets what it has acknowledged when a follower loses its disk (found by a seed)",
         by: By::Replicas,
         file: "broker/engine/src/partition/mod.rs",
         place: "leader.acknowledged = «leader.acknowledged.max(acknowledged)»;",
         wrong: "acknowledged",
     },
-    Planted {
+    Mutation {
         fault: "a replica that moves to another log dir is not synced there",
         by: By::Cluster,
         file: "storage/src/log/relocate.rs",
@@ -275,7 +275,7 @@ pub(super) const FAULTS: &[Planted] = &[
     },
 ];
 
-pub(super) const FAULTS_OF_REASSIGNMENTS: &[Planted] = &[Planted {
+pub(super) const FAULTS_OF_REASSIGNMENTS: &[Mutation] = &[Mutation {
     fault: "a reassignment deletes a complete replica in favor of one that is behind (found by a seed)",
     by: By::Replicas,
     file: "broker/engine/src/controller/completion.rs",

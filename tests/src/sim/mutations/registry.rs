@@ -1,8 +1,8 @@
-//! The planted faults of the schema registry (docs/decisions/schema-registry.md).
+//! The mutations of the schema registry (docs/decisions/schema-registry.md).
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[Planted {
+pub(super) const FAULTS: &[Mutation] = &[Mutation {
     fault: "the leader appends a schema although the log has grown",
     by: By::Registry,
     file: "broker/server/src/schemas/append.rs",

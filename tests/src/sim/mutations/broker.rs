@@ -1,170 +1,170 @@
-//! The planted faults that can be detected on a single broker, or among the replicas of one partition.
+//! The mutations that can be detected on a single broker, or among the replicas of one partition.
 
-use super::{By, Planted};
+use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Planted] = &[
-    Planted {
+pub(super) const FAULTS: &[Mutation] = &[
+    Mutation {
         fault: "acks=all is acknowledged before the sync",
         by: By::Broker,
         file: "broker/engine/src/partition/offsets.rs",
         place: "else { «self.high_watermark.min(self.synced)» }",
         wrong: "self.high_watermark",
     },
-    Planted {
+    Mutation {
         fault: "the folder of a new file is not synced",
         by: By::Broker,
         file: "storage/src/log/flush.rs",
         place: "«self.disk.sync_dir(&self.dir).map_err(opening_error(\"the sync of a directory\"))?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "recovery trusts the page cache after a failed sync",
         by: By::Broker,
         file: "storage/src/log/recover.rs",
         place: "«file.forget_cached(0..u64::MAX)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "every shutdown counts as clean",
         by: By::Broker,
         file: "broker/server/src/logs/dirs/mod.rs",
         place: "clean_shutdown: «dir.store.last_shutdown().is_clean()»,",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "only the last batch of a producer is remembered, not the last five",
         by: By::Broker,
         file: "storage/src/producer/state.rs",
         place: "if «self.len == WINDOW» {",
         wrong: "self.len == 1",
     },
-    Planted {
+    Mutation {
         fault: "a consumer does not validate its position after it has returned buffered records (found by a seed)",
         by: By::Broker,
         file: "client/src/consumer/fetch.rs",
         place: "«positions.validated(&fetched.partition, fetched.leader);»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a consumer keeps its position although the log was truncated below it",
         by: By::Broker,
         file: "client/src/consumer/validation.rs",
         place: "Some(EpochEnd { epoch, end }) if «end < offset» => {",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "the metadata log is acknowledged before the sync",
         by: By::Broker,
         file: "broker/raft/src/journal/mod.rs",
         place: "let synced = «self.active.file.sync()»;",
         wrong: "std::io::Result::Ok(())",
     },
-    Planted {
+    Mutation {
         fault: "a deleted topic keeps its files",
         by: By::Broker,
         file: "broker/server/src/lifecycle/disk_tasks.rs",
         place: "«dir.remove(&folder)?;»",
         wrong: "",
     },
-    Planted {
+    Mutation {
         fault: "a stopped broker does not free its memory",
         by: By::Broker,
         file: "broker/server/src/lifecycle/node.rs",
         place: "let broker = «self.broker»;",
         wrong: "std::mem::forget(std::sync::Arc::clone(&self.broker)); self.broker",
     },
-    Planted {
+    Mutation {
         fault: "read_committed returns records of open transactions",
         by: By::Broker,
         file: "broker/engine/src/partition/offsets.rs",
         place: "Isolation::ReadCommitted => «self.last_stable»,",
         wrong: "self.high_watermark",
     },
-    Planted {
+    Mutation {
         fault: "fetch responses do not list aborted transactions",
         by: By::Broker,
         file: "broker/engine/src/partition/fetch.rs",
         place: "let aborted = «wants_aborted».then(|| self.log().aborted_from(wanted.from));",
         wrong: "{ let _ = wants_aborted; false }",
     },
-    Planted {
+    Mutation {
         fault: "a producer with an earlier epoch is not fenced (KIP-890)",
         by: By::Broker,
         file: "broker/engine/src/txn/machine.rs",
         place: "Some(known) if «known.belongs_to(producer)» => Ok(known),",
         wrong: "known.producer.id == producer.id",
     },
-    Planted {
+    Mutation {
         fault: "a restarted coordinator does not complete prepared transactions",
         by: By::Broker,
         file: "broker/engine/src/txn/machine.rs",
         place: "State::Preparing(_) => «self.timers.set(Timer::Markers(id.clone()), now.instant)»,",
         wrong: "{}",
     },
-    Planted {
+    Mutation {
         fault: "transactional records are written without verification by the coordinator (KIP-890)",
         by: By::Broker,
         file: "broker/server/src/coordinators/transaction_verification.rs",
         place: "let VerifyPartitions { id, producer, partitions } = asked;«»",
         wrong: "return Ok(());",
     },
-    Planted {
+    Mutation {
         fault: "the offsets of an aborted transaction are committed",
         by: By::Broker,
         file: "broker/engine/src/group/stored.rs",
         place: "let counts = «marker.outcome == Outcome::Commit»;",
         wrong: "marker.outcome == marker.outcome",
     },
-    Planted {
+    Mutation {
         fault: "a member that missed a rebalance can still commit in transactions (KIP-447)",
         by: By::Broker,
         file: "broker/engine/src/group/commit.rs",
         place: "let is_anonymous = !request.generation.is_some();«»",
         wrong: "if is_staged { return Ok(()); }",
     },
-    Planted {
+    Mutation {
         fault: "a follower reports unsynced records as synced",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
         place: "false => «self.log.durable_offset()»,",
         wrong: "self.log.end_offset()",
     },
-    Planted {
+    Mutation {
         fault: "acks=all waits only for the leader's sync",
         by: By::Replicas,
         file: "broker/engine/src/partition/replicas.rs",
         place: "«self.lowest(own, |progress| progress.synced)»",
         wrong: "own",
     },
-    Planted {
+    Mutation {
         fault: "a follower that lags behind joins the ISR",
         by: By::Replicas,
         file: "broker/engine/src/partition/replicas.rs",
         place: "let has_all = || self.in_sync.contains(id) || «follower.may_join(position)»;",
         wrong: "true",
     },
-    Planted {
+    Mutation {
         fault: "a replica joins the ISR without records that earlier leaders acknowledged",
         by: By::Replicas,
         file: "broker/engine/src/partition/replicas.rs",
         place: "«end >= position.high_watermark.max(position.epoch_start)\n            && synced >= position.acknowledged.max(position.epoch_start)»",
         wrong: "end >= position.high_watermark && synced >= position.acknowledged",
     },
-    Planted {
+    Mutation {
         fault: "a follower keeps records that its leader never had (KIP-101)",
         by: By::Replicas,
         file: "broker/engine/src/partition/fetch.rs",
         place: "(«epoch < wanted.last_fetched_epoch || end < wanted.from»).then_some((epoch, end))",
         wrong: "false",
     },
-    Planted {
+    Mutation {
         fault: "a follower truncates to the end of the leader's epoch, even if its own ends earlier (KIP-279)",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
         place: "«ours.map_or(end, |ours| ours.end_offset.min(end))»",
         wrong: "{ let _ = ours; end }",
     },
-    Planted {
+    Mutation {
         fault: "a follower with a newer leader epoch advances the high watermark of an old leader",
         by: By::Replicas,
         file: "broker/engine/src/partition/in_sync.rs",

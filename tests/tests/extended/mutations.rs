@@ -1,0 +1,15 @@
+//! The faults that the soak tier plants quote source text, which a rename may change.
+
+use std::fs;
+
+use sapwood_tests::process::workspace;
+use sapwood_tests::sim::mutations;
+
+#[test]
+fn every_mutation_still_fits_the_source() {
+    for mutation in mutations() {
+        let source = fs::read_to_string(workspace().join(mutation.file)).expect("the file exists");
+        let places = source.matches(&mutation.text()).count();
+        assert_eq!(places, 1, "{}: {:?} in {}", mutation.fault, mutation.text(), mutation.file);
+    }
+}
