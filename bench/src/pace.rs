@@ -68,7 +68,8 @@ mod tests {
     proptest! {
         #[test]
         fn the_count_of_due_records_matches_their_due_times(rate in 0.1f64..1e6, ms in 0u64..100_000) {
-            let (pace, end) = (SendSchedule::of(Rate::PerSecond(rate)), Duration::from_millis(ms));
+            let pace = SendSchedule::of(Rate::PerSecond(rate));
+            let end = Duration::from_millis(ms);
             let count = pace.due_before(end);
             prop_assert!(pace.due(count) >= Some(end));
             prop_assert!(count == 0 || pace.due(count - 1) < Some(end));

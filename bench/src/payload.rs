@@ -132,7 +132,8 @@ mod tests {
     #[test]
     fn payloads_have_the_requested_length_and_differ() {
         let mut letters = Payloads::letters(100);
-        let (one, two) = (letters.next(0), letters.next(1));
+        let one = letters.next(0);
+        let two = letters.next(1);
         assert!(one.iter().all(u8::is_ascii_uppercase) && one.len() == 100 && one != two);
         assert_eq!(Payloads::numbers().next(42), "42");
     }

@@ -123,8 +123,8 @@ async fn work(
         if deliveries.is_empty() {
             continue;
         }
-        let (arrived, mut new) =
-            (clock::now(), Count { records: deliveries.len() as u64, ..Count::default() });
+        let arrived = clock::now();
+        let mut new = Count { records: deliveries.len() as u64, ..Count::default() };
         if !workers_of_queue.work.is_zero() {
             sleep(workers_of_queue.work * deliveries.len() as u32).await;
         }

@@ -147,12 +147,14 @@ mod tests {
         );
         let other = meaning(ErrorCode::UnknownLeaderEpoch);
         for code in ErrorCode::ALL {
-            let (meaning, advice) = (meaning(*code), advice(*code).unwrap_or_default());
+            let meaning = meaning(*code);
+            let advice = advice(*code).unwrap_or_default();
             if meaning == other && advice.is_empty() {
                 continue;
             }
             let retried = if code.is_retriable() { "yes" } else { "no" };
-            let (name, number) = (code.name(), code.code());
+            let name = code.name();
+            let number = code.code();
             writeln!(text, "| `{name}` | {number} | {meaning} | {retried} | {advice} |")
                 .expect("writing to a string cannot fail");
         }

@@ -126,7 +126,8 @@ impl CoordinatorTopic {
 }
 
 fn decode<V: RecordValue>(mut key: Reader, value: Option<&[u8]>) -> Result<Decoded, Undecodable> {
-    let (kind, key) = (key.version(), key.read::<V::Key>()?.to_json(0));
+    let kind = key.version();
+    let key = key.read::<V::Key>()?.to_json(0);
     let value = match value.map(Bytes::copy_from_slice).map(V::decode).transpose() {
         Err(FieldError::Version { version, .. }) => {
             return Err(Undecodable::Layout { layout: version, kind });

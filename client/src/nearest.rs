@@ -19,7 +19,8 @@ pub fn nearest_with<'a>(
 ) -> Vec<&'a str> {
     let typed = typed.to_ascii_lowercase();
     let score = |name: &str| {
-        let (short, long) = (typed.len().min(name.len()), typed.len().max(name.len()));
+        let short = typed.len().min(name.len());
+        let long = typed.len().max(name.len());
         // The edit distance is slow, and the controller may look up thousands of names for one request. Skip it for names whose lengths
         // or letters are too different. The slack of one edit leaves the close cases to the exact comparison.
         let may_be_similar = short as f64 >= min * long as f64

@@ -106,7 +106,8 @@ impl ast::Visitor for Classes {
 
 /// Translates a pattern to the syntax of the regex crate.
 fn translated(pattern: &str) -> String {
-    let (mut written, mut rest) = (String::with_capacity(pattern.len()), pattern);
+    let mut written = String::with_capacity(pattern.len());
+    let mut rest = pattern;
     while let Some(at) = rest.find('\\') {
         let (before, escape) = rest.split_at(at);
         written.push_str(before);

@@ -46,7 +46,8 @@ pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
 /// Converts the value of a setting to the unit that its key names: `3d` for `retention.ms`, or `10GB` for `retention.bytes`. Any other
 /// value is returned as it is, for the broker to judge.
 pub fn without_unit(key: &str, value: &str) -> String {
-    let (text, has) = (value.trim(), |word| key.split(['.', '_']).any(|part| part == word));
+    let text = value.trim();
+    let has = |word| key.split(['.', '_']).any(|part| part == word);
     let number = match text.ends_with(char::is_alphabetic) {
         true if has("ms") => milliseconds(text),
         true if has("bytes") || has("byte") || key.ends_with(".throttled.rate") => {

@@ -74,7 +74,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn attempts_end_before_their_limit() {
-        let (backoff, random) = (Backoff::default(), Random::seeded(1));
+        let backoff = Backoff::default();
+        let random = Random::seeded(1);
         let mut attempts = Attempts::within(backoff, Duration::from_secs(2), random);
         let mut count = 1;
         while attempts.again().await {

@@ -97,7 +97,8 @@ impl Subscription {
 impl Assignment {
     /// Encodes the assignment for SyncGroup.
     pub fn encode(&self) -> Bytes {
-        let (assigned_partitions, user_data) = (by_topic(&self.partitions), self.user_data.clone());
+        let assigned_partitions = by_topic(&self.partitions);
+        let user_data = self.user_data.clone();
         Writer::versioned(VERSION, false, &AssignmentLayout { assigned_partitions, user_data })
     }
 

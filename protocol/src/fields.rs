@@ -115,7 +115,8 @@ impl Reader {
     pub(crate) fn tags(&mut self) -> Result<Tags, FieldError> {
         let mut tags = Tags::new();
         for _ in 0..if self.is_flexible { self.varint()? } else { 0 } {
-            let (tag, length) = (self.varint()?, self.varint()?);
+            let tag = self.varint()?;
+            let length = self.varint()?;
             self.pay(2 * size_of::<(i32, Bytes)>())?;
             tags.insert(tag.cast_signed(), self.take(length as usize)?);
         }

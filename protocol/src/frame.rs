@@ -254,7 +254,8 @@ mod tests {
             let frame = decoder.take().expect("it is short enough").expect("it is whole");
             frame.as_ptr()
         };
-        let (mut first_rooms, mut second_rooms) = (0, 0);
+        let mut first_rooms = 0;
+        let mut second_rooms = 0;
         let first = receive(&mut first_rooms);
         assert_eq!(receive(&mut second_rooms), first);
         assert_eq!((first_rooms, second_rooms), (3, 1), "reads that were needed");

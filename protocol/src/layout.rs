@@ -35,7 +35,8 @@ macro_rules! layouts {
 
             impl Field for $name {
                 fn read(input: &mut Reader) -> Result<Self, FieldError> {
-                    let (mut this, version) = (Self::default(), input.version());
+                    let mut this = Self::default();
+                    let version = input.version();
                     $(if Place::of(last!(None $(, Some($tag))?), &last!(.. $(, $versions)?), version) == Place::Inline {
                         this.$field = input.read()?;
                     })*
@@ -48,7 +49,9 @@ macro_rules! layouts {
                 }
 
                 fn write(&self, out: &mut Writer) {
-                    let (default, version, mut tags) = (Self::default(), out.version(), Tags::new());
+                    let default = Self::default();
+                    let version = out.version();
+                    let mut tags = Tags::new();
                     $(match Place::of(last!(None $(, Some($tag))?), &last!(.. $(, $versions)?), version) {
                         Place::Inline => out.write(&self.$field),
                         Place::Tagged(tag) if self.$field != default.$field => {
@@ -62,7 +65,8 @@ macro_rules! layouts {
 
             impl ToJson for $name {
                 fn to_json(&self, version: i16) -> serde_json::Value {
-                    let (default, mut fields) = (Self::default(), serde_json::Map::new());
+                    let default = Self::default();
+                    let mut fields = serde_json::Map::new();
                     $(
                         let place = Place::of(last!(None $(, Some($tag))?), &last!(.. $(, $versions)?), version);
                         if place == Place::Inline || self.$field != default.$field {

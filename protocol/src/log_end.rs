@@ -58,7 +58,8 @@ impl IntactRange {
     /// Reads the range from a partition's tagged fields, where it follows the [`LogEnd`].
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let mut field = fields.get(&tags::LOG_END)?.get(LogEnd::LEN..)?;
-        let (start, end) = (Offset(field.try_get_i64().ok()?), Offset(field.try_get_i64().ok()?));
+        let start = Offset(field.try_get_i64().ok()?);
+        let end = Offset(field.try_get_i64().ok()?);
         Some(Self { start, end, is_trusted: field.try_get_u8().ok()? != 0 })
     }
 }

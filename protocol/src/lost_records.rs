@@ -20,7 +20,8 @@ impl LostRecords {
     /// Reads the range of lost records from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let mut field = fields.get(&tags::LOST_RECORDS)?.clone();
-        let (from, up_to) = (field.try_get_i64().ok()?, field.try_get_i64().ok()?);
+        let from = field.try_get_i64().ok()?;
+        let up_to = field.try_get_i64().ok()?;
         Some(Self { from: Offset(from), up_to: Offset(up_to) })
     }
 

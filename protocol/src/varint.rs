@@ -176,7 +176,8 @@ mod tests {
             narrow in any::<i32>(), wide in any::<i64>(), width in 0u32..64,
         ) {
             // The shift makes small numbers as likely as large ones.
-            let (narrow, wide) = (narrow >> (width / 2), wide >> width);
+            let narrow = narrow >> (width / 2);
+            let wide = wide >> width;
             let mut out = Vec::new();
             write_i32(&mut out, narrow);
             prop_assert_eq!(out.len(), size_i32(narrow));

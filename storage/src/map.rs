@@ -165,7 +165,8 @@ impl DiskMap for Map {
         let (Ok(start), Ok(end)) = (usize::try_from(range.start), usize::try_from(end)) else {
             return;
         };
-        let (start, end) = (Self::page_start(start), Self::page_start(end));
+        let start = Self::page_start(start);
+        let end = Self::page_start(end);
         if start < end {
             // SAFETY: the window is shared with its file, and the page cache holds the written data, where the next access finds it.
             let _ = unsafe {

@@ -28,7 +28,8 @@ impl Provider {
         let keys = JwkSet { keys: vec![Jwk::from_encoding_key(&key, Algorithm::ES256)?] };
         let keys = serde_json::to_string(&keys)?;
         let listener = TcpListener::bind("127.0.0.1:0").context("a port for the provider")?;
-        let (address, user) = (listener.local_addr()?, user.to_owned());
+        let address = listener.local_addr()?;
+        let user = user.to_owned();
         #[expect(clippy::disallowed_methods, reason = "a server for real processes")]
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
@@ -69,7 +70,8 @@ fn token(key: &EncodingKey, user: &str, seconds: u64) -> String {
 
 fn serve(mut stream: TcpStream, answer: impl Fn(&str) -> String) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
-    let (mut first, mut length) = (String::new(), 0);
+    let mut first = String::new();
+    let mut length = 0;
     reader.read_line(&mut first)?;
     loop {
         let mut line = String::new();

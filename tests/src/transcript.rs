@@ -42,7 +42,8 @@ pub struct Stage {
 impl Stage {
     /// Starts the broker.
     pub fn set() -> Result<Self> {
-        let (dir, bin) = (TempDir::new()?, TempDir::new()?);
+        let dir = TempDir::new()?;
+        let bin = TempDir::new()?;
         std::os::unix::fs::symlink(binary()?, bin.path().join("sapwood"))?;
         let broker = Sapwood::start()?;
         let names = names(&broker, dir.path())?;
@@ -93,7 +94,8 @@ impl Stage {
             .stdin(Stdio::null());
         let Output { status, stdout, stderr } =
             shell.output().with_context(|| command.to_owned())?;
-        let (text, errors) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+        let text = String::from_utf8_lossy(&stdout);
+        let errors = String::from_utf8_lossy(&stderr);
         for line in text.lines() {
             let line = self.named(line);
             writeln!(seen, "{}", if line.is_empty() { EMPTY } else { &line })?;

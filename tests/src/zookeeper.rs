@@ -70,7 +70,8 @@ impl ZkClient {
         let (stream, response) = attached.expect("the service responds");
         let mut reader = Reader(&response);
         assert_eq!(reader.int(), Ok(0));
-        let (timeout_ms, id) = (reader.int().expect("a timeout"), reader.long().expect("an id"));
+        let timeout_ms = reader.int().expect("a timeout");
+        let id = reader.long().expect("an id");
         let password = reader.buffer().expect("a password").unwrap_or_default().to_vec();
         let session = Session { id, password, zxid: session.zxid };
         (timeout_ms > 0).then(|| Self { session, events: VecDeque::new(), stream })
@@ -149,10 +150,12 @@ impl ZkClient {
     fn receive(&mut self) -> io::Result<Option<Response<Vec<u8>>>> {
         let frame = read_frame(&mut self.stream)?;
         let mut reader = Reader(&frame);
-        let (xid, zxid) = (reader.int().expect("an xid"), reader.long().expect("a zxid"));
+        let xid = reader.int().expect("an xid");
+        let zxid = reader.long().expect("a zxid");
         let code = reader.int().expect("an error code");
         if xid == -1 {
-            let (kind, _state) = (reader.int().expect("a type"), reader.int().expect("a state"));
+            let kind = reader.int().expect("a type");
+            let _state = reader.int().expect("a state");
             self.events.push_back((kind, reader.string().expect("a path").to_owned()));
             return Ok(None);
         }

@@ -33,7 +33,8 @@ fn main() -> Result<()> {
     let file = File::create(&path).with_context(|| format!("create {path}"))?;
     let broker = Arc::new(Broker::new(port, partitions, file));
     for stream in TcpListener::bind((Ipv4Addr::LOCALHOST, port)).context("listen")?.incoming() {
-        let (stream, broker) = (stream.context("accept")?, Arc::clone(&broker));
+        let stream = stream.context("accept")?;
+        let broker = Arc::clone(&broker);
         // A client that disconnects ends only its own connection.
         std::thread::spawn(move || serve(stream, &broker).ok());
     }

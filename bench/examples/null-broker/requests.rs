@@ -36,7 +36,9 @@ impl Broker {
     /// Returns the response to a request, or `None` if the client does not want one.
     pub(crate) fn handle(&self, frame: &[u8]) -> Result<Option<Vec<u8>>> {
         let mut request = Reader(frame);
-        let (key, version, correlation_id) = (request.i16()?, request.i16()?, request.i32()?);
+        let key = request.i16()?;
+        let version = request.i16()?;
+        let correlation_id = request.i32()?;
         request.string()?;
         let answer = Writer::answering(correlation_id);
         match key {
@@ -76,7 +78,9 @@ impl Broker {
         if version >= 3 {
             request.string()?;
         }
-        let (acks, _timeout, topics) = (request.i16()?, request.i32()?, request.i32()?);
+        let acks = request.i16()?;
+        let _timeout = request.i32()?;
+        let topics = request.i32()?;
         let mut answer = answer.i32(topics);
         for _ in 0..topics {
             answer = answer.string(request.string()?);

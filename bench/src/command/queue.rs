@@ -82,7 +82,8 @@ impl Queue {
             measured = self.measure(&mut drain, &mut samples) => measured?,
             _ = session.signals.next() => {}
         }
-        let (began, progress) = (drain.began, drain.finish().await?);
+        let began = drain.began;
+        let progress = drain.finish().await?;
         if self.group.is_none() {
             let unset = Vec::from_iter(set.into_iter().map(|(key, _)| (key, ConfigChange::Delete)));
             admin.alter_configs(&Resource::Group(group.clone()), &unset, false).await?;
@@ -102,21 +103,17 @@ impl Queue {
             Failure::missing("the group got no records")
                 .advise("write some with `sapwood bench produce`")
         };
-        let ((first, last), Count { records, repeated, unconfirmed, .. }) =
-            (progress.span.ok_or_else(none)?, progress.total);
+        let (first, last) = progress.span.ok_or_else(none)?;
+        let Count { records, repeated, unconfirmed, .. } = progress.total;
         let [(from, before), (to, after)] = samples
             .filter(|[from, to]| from.0 < to.0)
             .unwrap_or([(first, Count::default()), (last, progress.total)]);
         let per_second =
             |count: u64| count as f64 / (to - from).max(Duration::from_micros(1)).as_secs_f64();
-        let (rate, megabytes) = (
-            per_second(after.records - before.records),
-            per_second(after.bytes - before.bytes) / 1e6,
-        );
-        let (busy, wait) = (
-            progress.by_member.iter().filter(|records| **records > 0).count(),
-            (first - began).as_secs_f64(),
-        );
+        let rate = per_second(after.records - before.records);
+        let megabytes = per_second(after.bytes - before.bytes) / 1e6;
+        let busy = progress.by_member.iter().filter(|records| **records > 0).count();
+        let wait = (first - began).as_secs_f64();
         let summary = format!(
             "accepted {records} records: {rate:.0} records/s, {megabytes:.1} MB/s\nfirst record after {wait:.3} s; {busy} of {} members got \
              records; {repeated} were delivered again; {unconfirmed} acknowledgements failed",

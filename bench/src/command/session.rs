@@ -62,7 +62,8 @@ impl Session {
 
     /// Describes a run of this plan, which has one topic.
     pub(super) fn describe(&self, workload: &str, plan: &Plan) -> RunInfo {
-        let (view, writing) = (self.cluster.view(), plan.writing.as_ref());
+        let view = self.cluster.view();
+        let writing = plan.writing.as_ref();
         let topic = plan.topics.first().and_then(|name| view.topics.get(name));
         RunInfo {
             workload: workload.into(),
@@ -84,7 +85,8 @@ impl Session {
         outputs: &Outputs,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let (environment, view) = (self.environment(plan).await?, self.cluster.view());
+        let environment = self.environment(plan).await?;
+        let view = self.cluster.view();
         let partitions = plan
             .topics
             .iter()

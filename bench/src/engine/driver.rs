@@ -206,7 +206,8 @@ impl ProducerSlot {
         self.record.key = made.key;
         self.record.value = Some(value);
         self.record.timestamp = Some(TimestampMs(start.wall_ms(now)));
-        let (bytes, delay) = (u32::try_from(bytes).unwrap_or(u32::MAX), now.saturating_sub(due));
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+        let delay = now.saturating_sub(due);
         RecordContext { due, delay, bytes, sequence }.note()
     }
 
@@ -267,7 +268,8 @@ mod tests {
     /// Runs a driver that has already been told to stop, and returns its failures. The driver serves two of the three producers, and
     /// starts 1 ms into a run that schedules one record per microsecond.
     async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
-        let (control, recorder) = (Arc::new(RunControl::default()), Arc::<Recorder>::default());
+        let control = Arc::new(RunControl::default());
+        let recorder = Arc::<Recorder>::default();
         control.go();
         control.writers.raise();
         tokio::time::sleep(Duration::from_millis(1)).await;

@@ -134,7 +134,8 @@ async fn write(
     control: &Arc<RunControl>,
     work: mpsc::Sender<()>,
 ) -> Result<Vec<writer::Running>, Failure> {
-    let (mut running, mut all_ready) = (Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut all_ready = Vec::new();
     for lane in writer::lanes(plan, writing, control) {
         let (ready, is_ready) = oneshot::channel();
         running.push(lane.start(ready, work.clone())?);

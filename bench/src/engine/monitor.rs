@@ -85,7 +85,8 @@ impl<'a> RunMonitor<'a> {
         signals: &mut Signals,
         observer: &mut dyn Observer,
     ) -> Result<End, Failure> {
-        let (mut written, mut read) = (false, false);
+        let mut written = false;
+        let mut read = false;
         while !(written && read) {
             tokio::select! {
                 () = tokio::time::sleep(self.until_next()) => {}
@@ -291,7 +292,8 @@ impl<'a> RunMonitor<'a> {
 
     /// Returns the result of the run.
     pub(super) fn outcome(self, end: End) -> Outcome {
-        let (mut verdict, mut gaps) = (None, Vec::new());
+        let mut verdict = None;
+        let mut gaps = Vec::new();
         // An aborted run does not wait for its threads.
         if !matches!(end, End::Aborted(_)) {
             let written: Vec<_> =

@@ -80,7 +80,8 @@ pub(super) fn lanes(
         true => Verifier::of_run(plan.run),
         false => Verifier::default(),
     };
-    let (mut slots, mut verifiers) = (Vec::new(), Verifiers::new());
+    let mut slots = Vec::new();
+    let mut verifiers = Verifiers::new();
     for subscription in &reading.subscriptions {
         let verifier = reading.is_verified.then(|| Arc::new(Mutex::new(verifier())));
         verifiers.extend(verifier.clone());
@@ -93,7 +94,8 @@ pub(super) fn lanes(
                     Subscription::Assigned => (None, own_partitions.collect()),
                 };
                 let options = ConsumerOptions { group, ..reading.options.clone() };
-                let (topic, verifier) = (topic.clone(), verifier.clone());
+                let topic = topic.clone();
+                let verifier = verifier.clone();
                 slots.push(ConsumerSlot { options, topic, assigned, verifier });
             }
         }
@@ -151,7 +153,9 @@ impl ReadingLane {
             let place = slot.options.reset.unwrap_or(OffsetAt::Start);
             slot.assigned.iter().for_each(|partition| consumer.seek_to(partition, place));
         }
-        let (mut positioned, mut lag, mut is_paused) = (0, 0, false);
+        let mut positioned = 0;
+        let mut lag = 0;
+        let mut is_paused = false;
         while !self.control.readers.is_raised() {
             self.pause(&mut consumer, &mut is_paused);
             let began = self.control.elapsed();

@@ -38,7 +38,8 @@ impl ReaderPool {
     ) -> (Option<IntegrityReport>, Vec<String>) {
         let is_whole = self.has_read_everything(plan);
         self.lanes.into_iter().for_each(Running::join);
-        let (mut verdict, mut gaps) = (None, Vec::new());
+        let mut verdict = None;
+        let mut gaps = Vec::new();
         for verifier in &self.verifiers {
             let mut verifier = verifier.lock();
             written

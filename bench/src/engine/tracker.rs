@@ -124,7 +124,8 @@ mod tests {
     proptest! {
         #[test]
         fn contexts_round_trip(due: u64, delay: u32, bytes: u32, sequence: u64) {
-            let (due, delay) = (Duration::from_nanos(due), Duration::from_micros(delay.into()));
+            let due = Duration::from_nanos(due);
+            let delay = Duration::from_micros(delay.into());
             let context = RecordContext { due, delay, bytes, sequence };
             prop_assert_eq!(RecordContext::read(context.note()), context);
         }

@@ -171,7 +171,8 @@ impl WritingLane {
 
     /// Creates a slot for each producer, and connects to the partition leaders, so that the first record does not wait for a connection.
     async fn slots(&self) -> Result<(Vec<ProducerSlot>, Vec<(u32, Arc<DeliveryTracker>)>), Error> {
-        let (mut slots, mut trackers) = (Vec::new(), Vec::new());
+        let mut slots = Vec::new();
+        let mut trackers = Vec::new();
         let length = self.writing.transaction_length;
         for (share, topic) in &self.producers {
             let cluster = Cluster::lazily(self.cluster.clone());
@@ -189,7 +190,8 @@ impl WritingLane {
             if length.is_some() {
                 producer.init_transactions().await?;
             }
-            let (is_sealed, of_producer) = (self.writing.is_sealed, Arc::clone(&tracker));
+            let is_sealed = self.writing.is_sealed;
+            let of_producer = Arc::clone(&tracker);
             let workload = &self.writing.workload;
             let headers = workload.headers();
             slots.push(ProducerSlot {

@@ -18,8 +18,10 @@ pub(super) fn whole(file: &str) -> Option<String> {
 pub(super) fn file_system(mounts: &str, path: &Path) -> Option<String> {
     let lines = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ');
-        let (_, at, kind, options) =
-            (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
+        let _ = fields.next()?;
+        let at = fields.next()?;
+        let kind = fields.next()?;
+        let options = fields.next()?;
         path.starts_with(at).then(|| (at.len(), format!("{kind} ({options})")))
     });
     // A later mount at the same place hides an earlier one.

@@ -191,7 +191,8 @@ mod tests {
 
     #[test]
     fn errors_are_counted_by_reason() {
-        let (mut one, mut two) = (Stats::default(), Stats::default());
+        let mut one = Stats::default();
+        let mut two = Stats::default();
         one.failed("NOT_LEADER_OR_FOLLOWER", 2);
         two.failed("NOT_LEADER_OR_FOLLOWER", 1);
         two.failed("timed out", 1);

@@ -34,7 +34,10 @@ struct Placed {
 impl Schedule {
     /// Creates a schedule from these stretches, of which there must be at least one.
     pub fn new(stretches: &[Stretch]) -> Self {
-        let (mut placed, mut begins, mut before, mut last) = (Vec::new(), 0.0, 0.0, 1.0);
+        let mut placed = Vec::new();
+        let mut begins = 0.0;
+        let mut before = 0.0;
+        let mut last = 1.0;
         for Stretch { lasts, from, to } in stretches.iter().filter(|one| !one.lasts.is_zero()) {
             let seconds = lasts.as_secs_f64();
             placed.push(Placed { begins, before, from: *from, growth: (to - from) / seconds });
@@ -60,7 +63,8 @@ impl Schedule {
 
     /// Returns the number of records that are due before `end`.
     pub(super) fn due_before(&self, end: Duration) -> u64 {
-        let (mut least, mut most) = (0, 1);
+        let mut least = 0;
+        let mut most = 1;
         while self.due(most) < end {
             (least, most) = (most, most * 2);
         }

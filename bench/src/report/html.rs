@@ -122,7 +122,8 @@ fn charts(page: &Page) -> String {
     };
     out += "<div class=\"charts\">";
     for chart in &page.charts {
-        let (title, unit) = (escaped(&chart.title), escaped(chart.unit));
+        let title = escaped(&chart.title);
+        let unit = escaped(chart.unit);
         let _ = writeln!(
             out,
             "<figure class=\"chart\"><figcaption><strong>{title} <small>{unit}</small></strong>\
@@ -179,7 +180,8 @@ mod tests {
 
     #[test]
     fn every_chart_has_a_drawing_and_a_table() {
-        let (page, text) = (page(), html(&page()));
+        let page = page();
+        let text = html(&page);
         assert_eq!(page.charts.len(), 3);
         assert_eq!(text.matches("<svg").count(), 3);
         assert_eq!(text.matches("Data table").count(), 3);

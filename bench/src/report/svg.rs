@@ -29,7 +29,8 @@ pub(super) fn escaped(text: &str) -> String {
 /// Returns the drawing. `is_standalone` adds the namespace and the styles that a standalone file needs.
 pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
-    let (up, x_axis) = (Scale::from_zero(points), Scale::exact(chart.places.iter().copied()));
+    let up = Scale::from_zero(points);
+    let x_axis = Scale::exact(chart.places.iter().copied());
     let x = |number| LEFT + x_axis.place(number) * (WIDTH - LEFT - RIGHT);
     let y = |number| HEIGHT - BOTTOM - up.place(number) * (HEIGHT - TOP - BOTTOM);
     let mut out = String::new();
@@ -37,14 +38,16 @@ pub fn svg(chart: &Chart, is_standalone: bool) -> String {
         true => (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>")),
         false => ("", String::new()),
     };
-    let (title, unit) = (escaped(&chart.title), chart.unit);
+    let title = escaped(&chart.title);
+    let unit = chart.unit;
     let _ = write!(
         out,
         "<svg{namespace} viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}, {unit}\">{style}\
          <title>{title}, {unit}</title>"
     );
     for mark in up.marks() {
-        let (at, text) = (y(mark), label(mark));
+        let at = y(mark);
+        let text = label(mark);
         let right = WIDTH - RIGHT;
         let _ = write!(
             out,

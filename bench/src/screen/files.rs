@@ -108,7 +108,8 @@ fn write_entry(
     tag: &str,
     histogram: &Histogram<u64>,
 ) -> Result<(), Box<dyn std::error::Error>> {
-    let (mut text, mut serializer) = (Vec::new(), V2DeflateSerializer::new());
+    let mut text = Vec::new();
+    let mut serializer = V2DeflateSerializer::new();
     IntervalLogWriterBuilder::new()
         .with_max_value_divisor(PER_MS)
         .begin_log_with(&mut text, &mut serializer)?
@@ -199,7 +200,8 @@ mod tests {
     #[test]
     fn hdrhistogram_reads_the_log_with_each_kind_of_latency() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (log, csv) = (dir.path().join("x.hlog"), dir.path().join("x.csv"));
+        let log = dir.path().join("x.hlog");
+        let csv = dir.path().join("x.csv");
         let mut files = Files::create(Some(&log), Some(&csv)).expect("files");
         (1..=2).for_each(|number| files.interval(&interval(number)).expect("it is written"));
         let text = std::fs::read(&log).expect("the log");
@@ -225,7 +227,8 @@ mod tests {
     #[test]
     fn the_warm_up_is_marked_in_the_table_and_omitted_from_the_log() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (log, csv) = (dir.path().join("x.hlog"), dir.path().join("x.csv"));
+        let log = dir.path().join("x.hlog");
+        let csv = dir.path().join("x.csv");
         let mut files = Files::create(Some(&log), Some(&csv)).expect("files");
         let warmup = Interval { is_warmup: true, ..interval(1) };
         files.interval(&warmup).expect("it is written");

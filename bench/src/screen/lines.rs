@@ -32,7 +32,8 @@ fn of_interval(interval: &Interval) -> Vec<String> {
     let Interval { stats, took, .. } = interval;
     let mut lines = Vec::new();
     if stats.written.records > 0 || stats.read.records == 0 {
-        let (mean, max) = (stats.response.mean(), stats.response.longest());
+        let mean = stats.response.mean();
+        let max = stats.response.longest();
         let head = head(stats.written, "sent", *took, 1);
         lines.push(format!(
             "{head}, {:.1} ms avg latency, {:.1} ms max latency.",
@@ -43,7 +44,8 @@ fn of_interval(interval: &Interval) -> Vec<String> {
     if stats.read.records > 0 {
         let mut line = head(stats.read, "read", *took, 1);
         if stats.end_to_end.count() > 0 {
-            let (mean, max) = (stats.end_to_end.mean(), stats.end_to_end.longest());
+            let mean = stats.end_to_end.mean();
+            let max = stats.end_to_end.longest();
             line +=
                 &format!(", {:.1} ms avg end-to-end, {:.1} ms max end-to-end", ms(mean), ms(max));
         }
@@ -75,7 +77,8 @@ pub(crate) fn summary_lines(total: &Total) -> Vec<String> {
     };
     let mut lines = Vec::new();
     if written.records > 0 {
-        let (mean, max) = (ms(response.mean()), ms(response.longest()));
+        let mean = ms(response.mean());
+        let max = ms(response.longest());
         let head = head(*written, "sent", total.took, 6);
         let tail = quantiles(response);
         lines.push(format!("{head}, {mean:.2} ms avg latency, {max:.2} ms max latency, {tail}"));
@@ -85,7 +88,8 @@ pub(crate) fn summary_lines(total: &Total) -> Vec<String> {
         match end_to_end.count() {
             0 => lines.push(format!("{head}.")),
             _ => {
-                let (mean, max) = (ms(end_to_end.mean()), ms(end_to_end.longest()));
+                let mean = ms(end_to_end.mean());
+                let max = ms(end_to_end.longest());
                 let tail = quantiles(end_to_end);
                 lines.push(format!(
                     "{head}, {mean:.2} ms avg end-to-end, {max:.2} ms max end-to-end, {tail}"

@@ -87,7 +87,8 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
         if tally.records == 0 {
             return;
         }
-        let (rate, bytes) = (interval.per_second(tally.records), interval.per_second(tally.bytes));
+        let rate = interval.per_second(tally.records);
+        let bytes = interval.per_second(tally.bytes);
         let _ = write!(out, "{name}  {rate:>9.0} records/s  {:>7.1} MB/s", bytes / MEGABYTE);
         if times.count() > 0 {
             let [p50, p99] = [0.5, 0.99].map(|share| ms(times.quantile(share)));

@@ -135,7 +135,8 @@ fn used(usage: Usage, moved: Tally) -> String {
 fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()> {
     let stats = &outcome.total.stats;
     if stats.transaction.count() + stats.aborts > 0 {
-        let (count, rate) = (stats.transaction.count(), outcome.total.commit_rate());
+        let count = stats.transaction.count();
+        let rate = outcome.total.commit_rate();
         write!(out, "txn     {count} committed, {rate:.1} per second; ")?;
         writeln!(out, "{} aborted, with {} records", stats.aborts, stats.aborted.records)?;
     }

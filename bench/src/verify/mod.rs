@@ -173,7 +173,8 @@ impl Verifier {
     pub fn gaps(&self, limit: usize) -> Vec<String> {
         let gap = |(producer_key, history): (&ProducerKey, &ProducerHistory)| {
             let (begin, end) = history.seen.first_gap(history.seen.end())?;
-            let (run, producer) = (producer_key.run, producer_key.producer);
+            let run = producer_key.run;
+            let producer = producer_key.producer;
             Some(format!("run {run:016x}, producer {producer}: {begin} to {}", end - 1))
         };
         self.producers.iter().filter_map(gap).take(limit).collect()

@@ -81,7 +81,8 @@ mod tests {
     proptest! {
         #[test]
         fn it_behaves_like_a_set(numbers in prop::collection::vec(0u64..50, 0..100)) {
-            let (mut ours, mut theirs) = (NumberSet::default(), BTreeSet::new());
+            let mut ours = NumberSet::default();
+            let mut theirs = BTreeSet::new();
             for number in numbers {
                 prop_assert_eq!(ours.insert(number), theirs.insert(number));
             }

@@ -74,7 +74,8 @@ impl Seal {
     }
 
     fn read(value: &[u8], mut fields: &[u8], is_aborted: bool) -> Option<Self> {
-        let (head, rest) = (value.get(..CRC_AT)?, value.get(SEAL_LEN..)?);
+        let head = value.get(..CRC_AT)?;
+        let rest = value.get(SEAL_LEN..)?;
         let seal = Self {
             run: u64::from_be_bytes(take(&mut fields)?),
             producer: u32::from_be_bytes(take(&mut fields)?),

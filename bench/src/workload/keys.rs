@@ -94,7 +94,8 @@ mod tests {
 
     fn drawn(text: &str) -> BTreeMap<Bytes, usize> {
         let keys: Keys = text.parse().expect(text);
-        let (mut sequence, mut rng) = (keys.sequence(), SmallRng::seed_from_u64(7));
+        let mut sequence = keys.sequence();
+        let mut rng = SmallRng::seed_from_u64(7);
         let mut counts = BTreeMap::new();
         for _ in 0..10_000 {
             let key = sequence.next(&mut rng).expect("a key");

@@ -131,8 +131,8 @@ pub fn check_together(
     let number = |key: &str, default: i64| {
         overrides.value(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
     };
-    let (low, high) =
-        (number("min.compaction.lag.ms", 0), number("max.compaction.lag.ms", i64::MAX));
+    let low = number("min.compaction.lag.ms", 0);
+    let high = number("max.compaction.lag.ms", i64::MAX);
     if low > high {
         return Err(AlterError::Contradiction(format!(
             "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
@@ -350,7 +350,8 @@ mod tests {
     #[test]
     fn long_lists_are_combined_quickly() {
         let many: Vec<_> = (0..100_000).map(|number| number.to_string()).collect();
-        let (all, half) = (many.join(","), many[..50_000].join(","));
+        let all = many.join(",");
+        let half = many[..50_000].join(",");
         assert_eq!(combined(&half, ConfigOperation::Append, &all), all);
         assert_eq!(combined(&all, ConfigOperation::Subtract, &half), many[50_000..].join(","));
     }

@@ -230,10 +230,11 @@ impl BrokerConfig {
         }
         self.zookeeper.check(&self.cluster, reader);
         self.remote.check(reader);
-        let (low, high) =
-            (self.groups.group_min_session_timeout, self.groups.group_max_session_timeout);
+        let low = self.groups.group_min_session_timeout;
+        let high = self.groups.group_max_session_timeout;
         if low > high {
-            let (low, high) = (low.as_millis(), high.as_millis());
+            let low = low.as_millis();
+            let high = high.as_millis();
             reader.report(Problem::error(
                 format!("group.min.session.timeout.ms={low}"),
                 format!("it is greater than group.max.session.timeout.ms={high}, so no member could join"),
@@ -241,10 +242,11 @@ impl BrokerConfig {
             ));
         }
         self.check_heartbeats(reader);
-        let (heartbeat, session) =
-            (self.node.broker_heartbeat_interval, self.node.broker_session_timeout);
+        let heartbeat = self.node.broker_heartbeat_interval;
+        let session = self.node.broker_session_timeout;
         if heartbeat * 2 > session {
-            let (heartbeat, session) = (heartbeat.as_millis(), session.as_millis());
+            let heartbeat = heartbeat.as_millis();
+            let session = session.as_millis();
             reader.report(Problem::error(
                 format!("broker.heartbeat.interval.ms={heartbeat}"),
                 format!(

@@ -59,7 +59,8 @@ pub struct DescribedSynonym {
 
 /// Returns all keys of a topic with these overrides.
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    let (nothing, inherits) = (Layers::default(), inherits_retention(overrides));
+    let nothing = Layers::default();
+    let inherits = inherits_retention(overrides);
     let describe = |key: &'static InheritedRow| {
         let is_withheld = match key.row.key {
             "cleanup.policy" => !inherits_cleanup_policy(overrides),

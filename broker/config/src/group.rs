@@ -190,8 +190,8 @@ impl GroupSettings {
 
     /// Returns the dead letter topic, if there is one. The error says why its name is not allowed.
     pub fn dead_letters(&self, broker: &BrokerConfig) -> Result<Option<TopicName>, String> {
-        let (name, prefix) =
-            (&self.dead_letter_topic, &broker.queues.dead_letter_topic_name_prefix);
+        let name = &self.dead_letter_topic;
+        let prefix = &broker.queues.dead_letter_topic_name_prefix;
         let why = match TopicName::new(name) {
             _ if name.is_empty() => return Ok(None),
             Err(error) => error.to_string(),

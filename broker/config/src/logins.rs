@@ -293,7 +293,8 @@ fn tokens(oauth: &Oauth) -> Result<Option<Tokens>, Problem> {
 pub(crate) fn check_own(reader: &mut Reader<'_>, name: &ListenerName, logins: &Logins) {
     let Logins { own: None, mechanisms, .. } = logins else { return };
     let Some(mechanism) = mechanisms.first() else { return };
-    let (name, mechanism) = (name.as_str().to_ascii_lowercase(), mechanism.name());
+    let name = name.as_str().to_ascii_lowercase();
+    let mechanism = mechanism.name();
     reader.report(
         Problem::error(
             format!("listener.name.{name}.{}.sasl.jaas.config", mechanism.to_ascii_lowercase()),

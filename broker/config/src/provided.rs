@@ -62,7 +62,8 @@ pub(crate) fn unresolved(layers: &Layers, names: &[String]) -> Vec<Problem> {
 pub(crate) fn conceal(layers: &Layers, problem: &mut Problem) {
     for (key, setting) in layers.statics() {
         let Some(template) = &setting.template else { continue };
-        let (value, template) = (setting.text.trim(), template.trim());
+        let value = setting.text.trim();
+        let template = template.trim();
         // A number or a short word also occurs by chance, as in "at least 1", so it is only replaced after its key.
         let is_distinctive = value.len() > 4 && value.parse::<f64>().is_err();
         for text in [&mut problem.what, &mut problem.why, &mut problem.remedy] {

@@ -106,7 +106,8 @@ fn check_local_retention(
     if local == AS_RETENTION || local == total {
         return Ok(());
     }
-    let (local_key, total_key) = (format!("local.retention.{unit}"), format!("retention.{unit}"));
+    let local_key = format!("local.retention.{unit}");
+    let total_key = format!("retention.{unit}");
     if total >= 0 && !(0..total).contains(&local) {
         return Err(format!(
             "{local_key}={local} keeps more than {total_key}={total}; lower it, or set it to -2 to use {total_key}"

@@ -70,7 +70,8 @@ pub(crate) struct Changes {
 
 impl Changes {
     pub(crate) fn between(old: &Image, new: &Image) -> Self {
-        let (diff, mut changes) = (Diff::between(old, new), Self::default());
+        let diff = Diff::between(old, new);
+        let mut changes = Self::default();
         for id in &diff.brokers {
             let found = of_broker(old.brokers().get(*id), new.brokers().get(*id));
             changes

@@ -18,7 +18,8 @@ pub(crate) struct UnhealthyPartition {
 impl UnhealthyPartition {
     /// Returns the key that sorts partitions for display: those that reject writes first, and internal topics after those of users.
     pub(crate) fn rank(&self) -> (bool, bool, bool, Condition) {
-        let (condition, is_internal) = (self.condition, self.id.topic.is_internal());
+        let condition = self.condition;
+        let is_internal = self.id.topic.is_internal();
         (condition == Condition::Moving, !condition.rejects_writes(), is_internal, condition)
     }
 }

@@ -162,10 +162,8 @@ async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
     topics.dedup();
     inquiry.get(inquiry.cluster().refresh(TopicSelection::Topics(topics))).await;
-    let (partitions, names) = (
-        Vec::from_iter(partitions),
-        groups.iter().map(|it| it.description.group.clone()).collect(),
-    );
+    let partitions = Vec::from_iter(partitions);
+    let names = groups.iter().map(|it| it.description.group.clone()).collect();
     let request = DescribeBacklogs { groups: names };
     let (extents, backlogs) = join(
         inquiry.extents(&partitions, Isolation::ReadUncommitted),

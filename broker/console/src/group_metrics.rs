@@ -27,8 +27,10 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     ranked.sort_by_cached_key(|group| {
         Reverse((urgency(group.members, &group.backlogs), group.lag()))
     });
-    let (mut topics_left, mut offsets_left) = (listed_max, listed_max);
-    let (mut omitted, mut omitted_offsets) = (Vec::new(), 0);
+    let mut topics_left = listed_max;
+    let mut offsets_left = listed_max;
+    let mut omitted = Vec::new();
+    let mut omitted_offsets = 0;
     for group in ranked {
         let topics = by_topic(group).count().max(group.backlogs.len()).max(1);
         let is_listed = take(&mut topics_left, topics);
@@ -100,7 +102,8 @@ fn totals(groups: &[Group], page: &mut Page) {
 
 /// Adds a group's offsets and lag in one topic.
 fn offsets(group: &Group, positions: &[Position], has_partitions: bool, page: &mut Page) {
-    let (id, topic) = (&*group.id, &*positions[0].topic);
+    let id = &*group.id;
+    let topic = &*positions[0].topic;
     // The start offset of a share group says little about its progress: one slow record holds it back.
     let has_offsets = !group.is_share();
     for position in positions.iter().filter(|_| has_partitions) {

@@ -102,7 +102,8 @@ impl Login<'_> {
     }
 
     async fn check_password(self, user: &str, password: &str) -> Result<(), Rejection> {
-        let (image, config) = (self.broker.image(), self.broker.config());
+        let image = self.broker.image();
+        let config = self.broker.config();
         // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over for each request would start a hundred
         // threads, and the allocator keeps megabytes for each.
         let verify = || {
@@ -135,7 +136,8 @@ impl Login<'_> {
         user: Option<&str>,
         verify: impl FnOnce() -> Option<T>,
     ) -> Result<T, Rejection> {
-        let (access, now) = (self.broker.access(), self.broker.platform().clock.instant());
+        let access = self.broker.access();
+        let now = self.broker.platform().clock.instant();
         let attempt = access.logins.attempt((self.from.address(), user), now, || {
             verify().ok_or_else(|| {
                 let client = self.from.client(ANONYMOUS.into());

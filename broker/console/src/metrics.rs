@@ -58,13 +58,16 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     let (groups, facts) =
         tokio::join!(broker.groups_with_lag(ANSWER_WAIT), facts_to_report(console, broker));
     let transactions = transactions::coordinated(broker).await;
-    let (broker, compat, console) = (broker.clone(), compat.to_vec(), console.clone());
+    let broker = broker.clone();
+    let compat = compat.to_vec();
+    let console = console.clone();
     let threads = Threads::now();
     // This looks at every partition and at the file systems, which could block a thread that serves clients.
     let write = move || {
-        let (image, config) = (broker.image(), broker.config());
-        let (partitions_max, offsets_max) =
-            (config.telemetry.metrics_partitions_max, config.telemetry.metrics_group_offsets_max);
+        let image = broker.image();
+        let config = broker.config();
+        let partitions_max = config.telemetry.metrics_partitions_max;
+        let offsets_max = config.telemetry.metrics_group_offsets_max;
         let partitions = PartitionMetrics::read(&broker, &image, partitions_max);
         let limits = PageLimits {
             topics_max: partitions_max,
@@ -115,10 +118,8 @@ fn problems(facts: &PipelineFacts, page: &mut Page) {
 /// Adds the use of quotas.
 fn quotas(broker: &Broker, page: &mut Page) {
     for it in broker.quota_usage() {
-        let (labels, (limit, used)) = (
-            [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str),
-            it.limit_and_use(),
-        );
+        let labels = [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str);
+        let (limit, used) = it.limit_and_use();
         page.sample(&QUOTA_LIMIT, &labels, limit);
         page.sample(&QUOTA_USED, &labels, used);
         page.sample(&QUOTA_THROTTLED, &labels, it.throttled_ms as f64 / 1000.0);

@@ -203,10 +203,12 @@ impl Observer {
         let measure =
             move || async move { measured.blocking(|broker| Usage::measure(broker)).await.ok() };
         let usage = self.usage.get(MEASURE_WAIT, measure).await;
-        let (now, listeners) = (broker.platform().clock.now(), broker.metrics().listeners.all());
+        let now = broker.platform().clock.now();
+        let listeners = broker.metrics().listeners.all();
         let certificates =
             listeners.iter().map(|(name, of)| (Arc::clone(name), of.certificate_expiry.get()));
-        let (config, has_authorizer) = (broker.config(), broker.authorizer().is_some());
+        let config = broker.config();
+        let has_authorizer = broker.authorizer().is_some();
         let facts = config.cluster.listeners.iter().map(|listener| listener.facts(has_authorizer));
         let open = facts.filter(|of| !of.authenticates).map(|of| (of.name, of.bind_host));
         let fenced_since = self.events.lock().fenced_since();

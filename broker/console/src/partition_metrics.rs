@@ -113,7 +113,10 @@ impl<'a> PartitionMetrics<'a> {
         page.sample(&LEADERS, &[], replicas().filter(|it| it.min_isr.is_some()).count() as f64);
         page.sample(&REMOTE_COPY_LAG, &[], replicas().map(|it| it.upload_lag).sum::<u64>() as f64);
         page.sample(&REMOTE_LOG_SIZE, &[], replicas().map(|it| it.remote_size).sum::<u64>() as f64);
-        let (mut under_replicated, mut reassigning, mut under_min, mut at_min) = (0, 0, 0, 0);
+        let mut under_replicated = 0;
+        let mut reassigning = 0;
+        let mut under_min = 0;
+        let mut at_min = 0;
         for (known, min_isr) in states().filter_map(State::leadership) {
             let replicas = replicas_of(known);
             under_replicated += usize::from(replicas.is_under_replicated(|_| false));
@@ -157,8 +160,8 @@ impl<'a> State<'a> {
         }
         if let Some((known, min_isr)) = self.leadership() {
             let replicas = replicas_of(known);
-            let (is_under, is_at) =
-                (replicas.is_under_min_isr(min_isr), replicas.is_at_min_isr(min_isr));
+            let is_under = replicas.is_under_min_isr(min_isr);
+            let is_at = replicas.is_at_min_isr(min_isr);
             page.sample(&PARTITION_UNDER_MIN_ISR, &labels, f64::from(is_under));
             page.sample(&PARTITION_AT_MIN_ISR, &labels, f64::from(is_at));
         }
@@ -187,7 +190,8 @@ impl Replica {
         let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
         let write_rate = broker.write_rate(hosted);
         let partition = broker.partitions().observe(hosted)?;
-        let (offsets, log) = (partition.offsets(), partition.log());
+        let offsets = partition.offsets();
+        let log = partition.log();
         let mut follower_lag = 0;
         for (id, end) in partition.leader().iter().flat_map(|leader| leader.replicas().ends()) {
             if !adding.contains(&id) {

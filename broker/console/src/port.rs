@@ -57,7 +57,8 @@ impl Bound {
 
     /// Serves until the broker has stopped. Open connections are then closed.
     pub fn serve(self, console: Console) {
-        let (broker, stopping) = (Arc::clone(&console.broker), console.stopping.clone());
+        let broker = Arc::clone(&console.broker);
+        let stopping = console.stopping.clone();
         let router = (self.routes)(console);
         Site { router, limits: LIMITS, broker, stopping }.serve(self.port, self.tls);
     }

@@ -189,7 +189,8 @@ impl Usage {
         };
         let mut disks: Vec<Disk> =
             broker.partitions().dirs().iter().map(|dir| disk(dir.path())).collect();
-        let (hosted, mut topics) = (broker.registry().topics(), BTreeMap::new());
+        let hosted = broker.registry().topics();
+        let mut topics = BTreeMap::new();
         for topic in image.topics().iter() {
             let unloaded = broker.unloaded_coordinators(&topic.name);
             let here = topic.numbered().filter(|(_, one)| one.replicas.contains(&broker.node_id()));

@@ -71,8 +71,10 @@ mod tests {
 
     #[test]
     fn the_rates_follow_the_traffic_although_idle_topics_are_not_read() {
-        let (metrics, mut history) = (Metrics::default(), History::default());
-        let (busy, idle) = (metrics.of_topic("busy"), metrics.of_topic("idle"));
+        let metrics = Metrics::default();
+        let mut history = History::default();
+        let busy = metrics.of_topic("busy");
+        let idle = metrics.of_topic("idle");
         idle.bytes_in.add(100);
         let mut sample = |bytes| {
             busy.bytes_in.add(bytes);

@@ -82,7 +82,8 @@ impl Submissions {
             _expiry: expiry,
         };
         self.results.lock().insert(id.to_owned(), result);
-        let (submissions, id) = (Arc::clone(self), id.to_owned());
+        let submissions = Arc::clone(self);
+        let id = id.to_owned();
         tokio::spawn(async move {
             if timeout(RESULT_LIFETIME, taken).await.is_err() {
                 submissions.results.lock().remove(&id);

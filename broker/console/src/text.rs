@@ -48,7 +48,10 @@ pub(crate) fn indented(data: &[u8], chars_max: usize) -> serde_json::Result<Stri
 /// Indents valid JSON, and stops once the text is longer than `chars_max`. It copies the text instead of parsing it, because a parser
 /// would round large numbers and drop repeated keys.
 pub(crate) fn indent(json: &str, chars_max: usize) -> String {
-    let (mut text, mut depth, mut is_quoted, mut is_escaped) = (String::new(), 0, false, false);
+    let mut text = String::new();
+    let mut depth = 0;
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     let mut last = ' ';
     for c in json.chars() {
         if text.len() > chars_max * 4 {
@@ -62,7 +65,8 @@ pub(crate) fn indent(json: &str, chars_max: usize) -> String {
         if c.is_whitespace() {
             continue;
         }
-        let (has_opened, closes) = (matches!(last, '{' | '['), matches!(c, '}' | ']'));
+        let has_opened = matches!(last, '{' | '[');
+        let closes = matches!(c, '}' | ']');
         depth = depth + usize::from(has_opened) - usize::from(closes);
         if last == ',' || has_opened != closes {
             let _ = write!(text, "\n{:1$}", "", depth.min(64) * 2);

@@ -39,7 +39,8 @@ impl<T: Send + Sync + 'static> Cached<T> {
             return Some(fresh);
         }
         if let Ok(running) = Arc::clone(&self.running).try_lock_owned() {
-            let (latest, compute) = (Arc::clone(&self.latest), compute());
+            let latest = Arc::clone(&self.latest);
+            let compute = compute();
             tokio::spawn(async move {
                 let value = compute.await;
                 *latest.lock() = value.map(|value| (Instant::now(), Arc::new(value)));

@@ -153,7 +153,8 @@ fn leads(image: &Image, id: NodeId) -> bool {
 }
 
 async fn measure(size: usize) {
-    let (clock, home) = (Clock::system(), tempfile::tempdir().expect("a directory"));
+    let clock = Clock::system();
+    let home = tempfile::tempdir().expect("a directory");
     let seconds = |since| clock.instant().since(since).as_secs_f64();
     let hosts = Hosts::default();
     let all: Vec<_> = join_all(CONTROLLERS.map(|id| open(home.path(), id, &hosts))).await;
@@ -161,7 +162,8 @@ async fn measure(size: usize) {
     let joined =
         join_all(all.iter().map(|host| host.join_cluster(None, Vec::new(), &random))).await;
     joined.into_iter().for_each(|joined| joined.expect("they are a majority"));
-    let (first, last) = (&all[0], &all[2]);
+    let first = &all[0];
+    let last = &all[2];
     let mut brokers = Vec::new();
     for id in BROKERS {
         brokers.push(live(first, NodeId(id)).await);
@@ -176,7 +178,8 @@ async fn measure(size: usize) {
     until(last, |image| partitions(image) == size).await;
     let created = seconds(began);
 
-    let (victim, (epoch, living)) = (NodeId(BROKERS[2]), &brokers[2]);
+    let victim = NodeId(BROKERS[2]);
+    let (epoch, living) = &brokers[2];
     living.abort();
     let began = clock.instant();
     let gone = BrokerGone { id: victim, epoch: *epoch };

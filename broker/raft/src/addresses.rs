@@ -54,7 +54,8 @@ mod tests {
     #[test]
     fn configured_addresses_override_those_in_the_log() {
         let at = |port| {
-            let (listener, host) = ("CONTROLLER".into(), "there".into());
+            let listener = "CONTROLLER".into();
+            let host = "there".into();
             vec![Endpoint { listener, host, port, security_protocol: 0 }]
         };
         let member = |node, port| Member {
@@ -62,7 +63,8 @@ mod tests {
             endpoints: at(port),
             features: Vec::new(),
         };
-        let (one, two) = (DirectoryId::from_random(1 << 8), DirectoryId::from_random(2 << 8));
+        let one = DirectoryId::from_random(1 << 8);
+        let two = DirectoryId::from_random(2 << 8);
         let addresses = Addresses::new(BTreeMap::from([(NodeId(1), at(9).into())]));
         assert_eq!(*addresses.learn(one, &member(1, 5)), *at(9));
         assert_eq!(*addresses.learn(two, &member(2, 5)), *at(5));

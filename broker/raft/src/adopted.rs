@@ -133,7 +133,8 @@ impl Adopted {
 
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut input = unseal(bytes, MAGIC, VERSION, "the adopted metadata")?;
-        let (end, voters) = (Field::take(&mut input)?, Field::take(&mut input)?);
+        let end = Field::take(&mut input)?;
+        let voters = Field::take(&mut input)?;
         let records = framing::decode(input.bytes(input.left())?)?;
         Ok(Self { end, voters, image: Image::default().apply(&records) })
     }
@@ -156,7 +157,8 @@ mod tests {
     use crate::{RaftHost, RaftOptions, StartError};
 
     fn adopted(voters: &[i32]) -> Adopted {
-        let (id, name) = (topic_id("logs"), TopicName::new("logs").expect("a valid name"));
+        let id = topic_id("logs");
+        let name = TopicName::new("logs").expect("a valid name");
         let partition = PartitionRecord::new(id, PartitionIndex(0), &[ME], &[ME]);
         let image = Image::default().apply(&[
             ClusterRecord { cluster_id: "kafkas".into() }.into(),
@@ -174,7 +176,8 @@ mod tests {
 
     #[test]
     fn the_file_round_trips_until_it_is_removed() {
-        let (disk, dir) = (MemDisk::new(), Path::new("/log"));
+        let disk = MemDisk::new();
+        let dir = Path::new("/log");
         make_log_dir(&disk);
         disk.create_dir(&dir.join(METADATA_DIR)).expect("room");
         disk.sync_dir(dir).expect("no fault");

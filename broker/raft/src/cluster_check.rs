@@ -99,7 +99,8 @@ fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo])
 
 /// Returns an error message if the two nodes belong to different clusters.
 pub(crate) fn belongs_elsewhere(me: &NodeInfo, other: &NodeInfo, at: &str) -> Option<String> {
-    let (ours, theirs) = (me.cluster_id.as_ref()?, other.cluster_id.as_ref()?);
+    let ours = me.cluster_id.as_ref()?;
+    let theirs = other.cluster_id.as_ref()?;
     let node = other.node_id;
     (ours != theirs).then(|| {
         format!("node {node} at {at} belongs to cluster {theirs}, but this node belongs to {ours}")

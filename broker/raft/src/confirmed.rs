@@ -69,7 +69,8 @@ impl Known {
 fn parse(line: &str) -> Option<(DirectoryId, DurableState)> {
     let mut words = line.split(' ');
     let member = words.next()?.parse().ok()?;
-    let (term, leader) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    let term = words.next()?.parse().ok()?;
+    let leader = words.next()?.parse().ok()?;
     let entries = words.next()?.parse().ok()?;
     Some((member, DurableState { term, leader, entries }))
 }
@@ -149,7 +150,8 @@ mod tests {
         let expected = BTreeMap::from([(dir(3), state(5, 1, 9)), (dir(4), state(1, 4, 0))]);
         assert_eq!(known.members, expected);
 
-        let (disk, folder) = (MemDisk::new(), Path::new("/"));
+        let disk = MemDisk::new();
+        let folder = Path::new("/");
         assert!(Known::read(&disk.any(), folder).expect("no file").members.is_empty());
         let text = known.to_text() + "damaged\n";
         write_file(&disk.any(), &folder.join(CONFIRMED_FILE), text.as_bytes())

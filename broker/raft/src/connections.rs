@@ -98,7 +98,8 @@ impl ControllerConnections {
         let stream = timeout(limit, self.connector.connect(address)).await;
         let stream = stream.map_err(|_| refused(format!("connecting to {address} timed out")))?;
         let stream = stream.map_err(|error| refused(format!("{address}: {error}")))?;
-        let (peer, options) = (address.clone(), self.options.clone());
+        let peer = address.clone();
+        let options = self.options.clone();
         let connection = match options.login {
             None => Connection::raw(stream, peer, options),
             Some(_) => timeout(limit, Connection::over(stream, peer, options))
@@ -148,7 +149,8 @@ impl Transport for ControllerConnections {
         lane: Lane,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
-        let (connections, to) = (self.clone(), Arc::clone(to));
+        let connections = self.clone();
+        let to = Arc::clone(to);
         async move {
             let Some(endpoint) = to.first() else {
                 let why = "the address of this controller is unknown";
@@ -161,7 +163,8 @@ impl Transport for ControllerConnections {
     }
 
     fn is_refused(&self, to: &Arc<[Endpoint]>) -> BoxFuture<'static, bool> {
-        let (connections, to) = (self.clone(), Arc::clone(to));
+        let connections = self.clone();
+        let to = Arc::clone(to);
         async move {
             for endpoint in to.iter() {
                 let address = Address::new(&*endpoint.host, endpoint.port);

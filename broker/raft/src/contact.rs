@@ -164,7 +164,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_follower_rests_after_a_message_of_the_leader_but_not_until_an_election_is_due() {
-        let (contact, arrived) = (Contact::default(), Instant::now());
+        let contact = Contact::default();
+        let arrived = Instant::now();
         assert_eq!(contact.rest_left(), None);
         contact.record_leader(arrived);
         sleep(contact.rest_left().expect("it rests")).await;

@@ -90,7 +90,9 @@ impl ControllerLoop {
         let (close, closing) = watch::channel(false);
         let (closed, has_closed) = watch::channel(None);
         let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
-        let (clock, heard, clocks) = (deps.platform.clock, Heard::default(), Clocks::default());
+        let clock = deps.platform.clock;
+        let heard = Heard::default();
+        let clocks = Clocks::default();
         let inbox =
             ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
         let (is_participating, participating) = watch::channel(false);
@@ -151,7 +153,8 @@ impl ControllerLoop {
             _ = self.close.changed() => None,
             begun = self.parts.begin(&self.is_participating) => Some(begun),
         };
-        let (raft, session) = (self.parts.raft.clone(), self.deps.controller.session_timeout);
+        let raft = self.parts.raft.clone();
+        let session = self.deps.controller.session_timeout;
         let contact = self.parts.contact.clone();
         let peers = self.failure_detector.clone();
         let watch = move || contact.clone().watch(raft.clone(), peers.clone(), session);
@@ -288,7 +291,8 @@ impl ControllerLoop {
     /// Watches the disk, to transfer the leadership if it hangs.
     fn watch_disk(&self) {
         if let Role::Active(term, _) = self.role {
-            let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
+            let raft = self.parts.raft.clone();
+            let writer = self.parts.writer.clone();
             let disk_timeout = self.deps.controller.session_timeout;
             let watch =
                 move || disk_watchdog::watch(raft.clone(), writer.clone(), term, disk_timeout);
@@ -333,7 +337,8 @@ impl ControllerLoop {
         let proposal = controller.propose(began, space);
         controller.was_busy(began.instant, self.deps.platform.clock.instant());
         if let Some(proposal) = proposal {
-            let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
+            let raft = self.parts.raft.clone();
+            let writer = self.parts.writer.clone();
             self.committing = Some(Box::pin(commit(raft, writer, headroom, proposal)));
         }
     }

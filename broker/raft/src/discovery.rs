@@ -123,7 +123,8 @@ impl RaftHost {
     /// Keeps this node's entry in the membership up to date, until the host stops.
     #[boxed]
     pub async fn maintain_membership(&self, options: &JoinOptions) {
-        let (mut last_logged, mut failed_checks) = (String::new(), 0);
+        let mut last_logged = String::new();
+        let mut failed_checks = 0;
         let has_joined = || self.has_joined.load(Ordering::Acquire);
         while let (Ok(Some((member, votes))), Ok(me)) =
             (self.local.membership_entry().await, self.local.introduction().await)
@@ -175,7 +176,9 @@ impl RaftHost {
         message: &Message,
         at: Vec<Arc<[Endpoint]>>,
     ) -> Result<Response, String> {
-        let (mut next, mut tried, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
+        let mut next = VecDeque::from(at);
+        let mut tried = Vec::new();
+        let mut refusals = Vec::new();
         if self.is_leader() {
             let answer = self.local.receive(message.encode(None, self.node)).await;
             match decode_answer(&answer)? {

@@ -120,7 +120,8 @@ fn contradiction(
     named: &ConfiguredController,
     other: &NodeInfo,
 ) -> Option<DiscoveryStep> {
-    let (at, found) = (address(&named.endpoints), other.node_id);
+    let at = address(&named.endpoints);
+    let found = other.node_id;
     if let Some(id) = named.id.filter(|id| found != *id) {
         let why = format!("expected node {id} at {at}, but found node {found}");
         return Some(DiscoveryStep::Refuse(why));
@@ -248,8 +249,8 @@ mod tests {
 
     #[test]
     fn the_only_restored_controller_founds_the_cluster() {
-        let (options, adopted) =
-            (options([1, 2].map(named).into()), Adopted::restored(Image::default()));
+        let options = options([1, 2].map(named).into());
+        let adopted = Adopted::restored(Image::default());
         let empty = introduction(1, false);
         let restored = NodeInfo { adopted: Some(adopted.end), ..introduction(2, false) };
         let first =

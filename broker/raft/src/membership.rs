@@ -141,7 +141,8 @@ impl Members {
         mut member: Member,
     ) -> Result<Option<u64>, String> {
         let turn = self.turn().await?;
-        let (node, voters) = (member.node_id, turn.voters());
+        let node = member.node_id;
+        let voters = turn.voters();
         let replaced = self.replaced_by(&turn, id, node)?;
         if let Some(known) = turn.membership.get_node(&id) {
             // An operator who adds a voter specifies its addresses, but not its features.
@@ -217,7 +218,8 @@ impl Members {
         id: DirectoryId,
         node: NodeId,
     ) -> Result<BTreeSet<DirectoryId>, String> {
-        let (mut others, metrics) = (turn.directories_of(node), self.metrics());
+        let mut others = turn.directories_of(node);
+        let metrics = self.metrics();
         others.remove(&id);
         if is_alive(&metrics, &others) || others.contains(&metrics.id) {
             return Err(format!(
@@ -278,7 +280,8 @@ impl MembershipPermit<'_> {
 
     /// Records this node's request, and returns the candidates that become voters now.
     fn granted(&mut self, id: DirectoryId, now: Instant) -> BTreeSet<DirectoryId> {
-        let (voters, membership) = (self.voters(), &self.membership);
+        let voters = self.voters();
+        let membership = &self.membership;
         let is_observer =
             |id: &DirectoryId| membership.get_node(id).is_some() && !voters.contains(id);
         self.candidates.insert(id, now);

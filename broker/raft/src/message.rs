@@ -356,7 +356,8 @@ impl Field<Openraft> for TransferLeaderRequest<Types> {
         self.last_log_id().copied().put(out);
     }
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let (from, to) = (Field::take(input)?, Field::take(input)?);
+        let from = Field::take(input)?;
+        let to = Field::take(input)?;
         let last: Option<LogId> = Field::take(input)?;
         Ok(Self::new(from, to, last))
     }
@@ -377,7 +378,8 @@ mod tests {
 
     #[test]
     fn every_message_and_answer_is_decoded_as_it_was_encoded() {
-        let (vote, last) = (Vote::new(7, dir(1)), log_id(6, dir(2), 42));
+        let vote = Vote::new(7, dir(1));
+        let last = log_id(6, dir(2), 42);
         let entry = |payload| Entry { log_id: last, payload };
         let entries = vec![
             entry(EntryPayload::Blank),

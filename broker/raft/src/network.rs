@@ -146,7 +146,8 @@ impl Peer {
         };
         let Network { node, addresses, mailboxes, transport, .. } = &self.network;
         // The member may have moved since the last message.
-        let (endpoints, message) = (addresses.of(self.to), message.encode(Some(self.to), *node));
+        let endpoints = addresses.of(self.to);
+        let message = message.encode(Some(self.to), *node);
         let call = match endpoints.is_empty() {
             true => mailboxes.send(self.to, message).boxed(),
             false => transport.call(&endpoints, lane, message),
@@ -227,7 +228,8 @@ impl RaftNetworkV2<Types> for Peer {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
         let wait = if request.entries.is_empty() { option.soft_ttl() } else { APPEND_WAIT_MAX };
-        let (vote, last) = (request.vote, request.entries.last().map(|entry| entry.log_id));
+        let vote = request.vote;
+        let last = request.entries.last().map(|entry| entry.log_id);
         let last = last.or(request.prev_log_id);
         let message = Message::Append(request);
         let (answer, reported) = join(self.call(&message, wait), self.confirm(wait)).await;

@@ -59,7 +59,8 @@ impl ReplicaInfo {
     /// Creates a member without known progress.
     #[cfg(test)]
     pub(crate) fn unheard(id: NodeId, directory_id: DirectoryId) -> Self {
-        let (endpoints, log_end_offset) = (Arc::from([]), Offset(-1));
+        let endpoints = Arc::from([]);
+        let log_end_offset = Offset(-1);
         Self { id, directory_id, endpoints, log_end_offset, last_heard: None, last_caught_up: None }
     }
 

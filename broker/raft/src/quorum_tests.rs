@@ -59,7 +59,8 @@ impl Transport for SimulatedTransport {
         _: Lane,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
-        let (from, network) = (self.0, self.1.clone());
+        let from = self.0;
+        let network = self.1.clone();
         let to = i32::from(to[0].port);
         async move {
             network.transmit(from, to).await;
@@ -143,7 +144,8 @@ impl Quorum {
         options: RaftOptions,
     ) -> Result<Arc<RaftHost>, StartError> {
         self.starts += 1;
-        let (id, mut deps) = (options.node_id.get(), deps());
+        let id = options.node_id.get();
+        let mut deps = deps();
         deps.platform.random = Random::seeded(self.starts);
         deps.transport = Arc::new(SimulatedTransport(id, self.network.clone()));
         let host = RaftHost::open(self.disks[&id].any(), options, deps).await?;
@@ -158,9 +160,11 @@ impl Quorum {
         self.open_with(id, &[], at).await;
         let known = ConfiguredController { id: None, endpoints: endpoints(1).into() };
         let options = JoinOptions { controllers: vec![known], may_bootstrap: is_controller, role };
-        let (host, options) = (self.network.0.lock().hosts[&id].clone(), Arc::new(options));
+        let host = self.network.0.lock().hosts[&id].clone();
+        let options = Arc::new(options);
         if !is_controller {
-            let (host, options) = (Arc::clone(&host), Arc::clone(&options));
+            let host = Arc::clone(&host);
+            let options = Arc::clone(&options);
             tokio::spawn(async move { host.fetch_relayed_messages(&options).await });
         }
         host.join_quorum(&options, Box::pin(async { None })).await.expect("it joins the cluster");

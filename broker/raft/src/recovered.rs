@@ -44,7 +44,8 @@ impl Recovered {
         };
         let read = deps.platform.workers.run(read).await;
         let found = read.map_err(|panicked| StartError::Failed(panicked.to_string()))??;
-        let (contents, saved) = (&found.contents, found.saved.as_ref());
+        let contents = &found.contents;
+        let saved = found.saved.as_ref();
         check_consistent(contents, saved, &dir)?;
         check_owner(contents, saved, options, &dir)?;
         let known = deps.controller.features.as_slice();

@@ -75,7 +75,8 @@ impl AppliedState {
     /// Decodes a snapshot.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut input = unseal(bytes, MAGIC, VERSION, "the metadata snapshot")?;
-        let (last_applied, membership) = (Field::take(&mut input)?, Field::take(&mut input)?);
+        let last_applied = Field::take(&mut input)?;
+        let membership = Field::take(&mut input)?;
         let records: Vec<Record> = framing::decode(input.bytes(input.left())?)?;
         Ok(Self { last_applied, membership, image: Image::default().apply(&records) })
     }
@@ -98,7 +99,8 @@ pub(crate) fn unseal<'a>(
     what: &'static str,
 ) -> Result<Reader<'a>, DecodeError> {
     let mut input = Reader::new(bytes);
-    let (found, crc) = (u32::take(&mut input)?, u32::take(&mut input)?);
+    let found = u32::take(&mut input)?;
+    let crc = u32::take(&mut input)?;
     let checked = input.bytes(input.left())?;
     if found != magic || crc32fast::hash(checked) != crc {
         return Err(DecodeError::Damaged);

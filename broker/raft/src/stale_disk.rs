@@ -134,7 +134,8 @@ impl StaleDiskCheck {
                  the others too. See \"Troubleshooting\" in docs/migrating/adoption.md"
             ));
         }
-        let (here, there) = (described(on_disk), described(confirmed));
+        let here = described(on_disk);
+        let there = described(confirmed);
         let dir = self.directory.1.display();
         Err(format!(
             "this disk is out of date: the metadata log in {dir} has {here}, but node {by} remembers {there}. The disk was probably \

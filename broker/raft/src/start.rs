@@ -50,7 +50,8 @@ impl RaftHost {
         options: RaftOptions,
         deps: Deps,
     ) -> Result<Arc<Self>, StartError> {
-        let (cluster_id, random) = (options.cluster_id.clone(), deps.platform.random.clone());
+        let cluster_id = options.cluster_id.clone();
+        let random = deps.platform.random.clone();
         let host = Self::open(disk, options, deps).await?;
         match host.join_cluster(cluster_id, Vec::new(), &random).await {
             Ok(()) => Ok(host),
@@ -143,7 +144,8 @@ pub(crate) async fn open(
 ) -> Result<(RaftHost, ControllerLoop), StartError> {
     options.check()?;
     let recovered = Recovered::load(disk, options, &deps).await?;
-    let (addresses, mailboxes) = (Addresses::new(options.addresses.clone()), Mailboxes::default());
+    let addresses = Addresses::new(options.addresses.clone());
+    let mailboxes = Mailboxes::default();
     let controllers = recovered.controllers(options, &addresses);
     let Recovered { journal, contents, snapshots, saved, known } = recovered;
     let (writer, task) = Writer::new(journal, deps.platform.workers.clone());

@@ -165,7 +165,8 @@ impl RaftStateMachine<Types> for StateMachine {
         snapshot: SnapshotBytes,
     ) -> io::Result<()> {
         self.writer.write_durably(Vec::new()).await?;
-        let (snapshots, known) = (self.snapshots.clone(), Arc::clone(&self.known));
+        let snapshots = self.snapshots.clone();
+        let known = Arc::clone(&self.known);
         let install = move || {
             let state = AppliedState::decode(&snapshot.read()?).map_err(io::Error::other)?;
             state.image.features().check_known(&known.features).map_err(io::Error::other)?;

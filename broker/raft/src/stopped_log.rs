@@ -31,7 +31,8 @@ impl StoppedLog {
     pub fn open(disk: AnyDisk, log_dir: &Path) -> Result<Self, StartError> {
         let dir = log_dir.join(METADATA_DIR_NAME);
         let log = Recovered::read(disk.clone(), &dir, JournalOptions::default())?;
-        let (contents, saved) = (&log.contents, log.saved.as_ref());
+        let contents = &log.contents;
+        let saved = log.saved.as_ref();
         check_consistent(contents, saved, &dir)?;
         if contents.last() < saved.and_then(|saved| saved.last_applied) {
             let why =

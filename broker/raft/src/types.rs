@@ -94,7 +94,8 @@ impl DurableState {
 
     /// Creates the state from a vote and a last entry.
     pub(crate) fn new(vote: &Vote, last: Option<LogId>) -> Self {
-        let (term, leader) = (vote.leader_id.term, vote.leader_id.node_id);
+        let term = vote.leader_id.term;
+        let leader = vote.leader_id.node_id;
         Self { term, leader, entries: last.map_or(0, |last| last.index + 1) }
     }
 }

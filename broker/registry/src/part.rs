@@ -30,8 +30,10 @@ impl Part {
     pub(crate) fn decode(after: SchemaCursor, read: &SchemaLogPart) -> Self {
         let SchemaLogPart { restarts, next, is_complete, losses, .. } = *read;
         let mut part = Self { restarts, next, is_complete, losses, ..Self::default() };
-        let (from, last) = (if restarts { 0 } else { after.offset }, next.offset - 1);
-        let (mut rest, mut offsets) = (read.batches.clone(), 0);
+        let from = if restarts { 0 } else { after.offset };
+        let last = next.offset - 1;
+        let mut rest = read.batches.clone();
+        let mut offsets = 0;
         while !rest.is_empty() {
             let Ok(batch) = RecordBatch::take(&mut rest) else {
                 part.record_unreadable(last);

@@ -107,7 +107,8 @@ async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapsho
             part = read(broker, snapshot.cursor).await?;
             continue;
         }
-        let (next, is_complete) = (part.next, part.is_complete);
+        let next = part.next;
+        let is_complete = part.is_complete;
         let extended = run(broker, !part.records.is_empty(), move || snapshot.extended(part));
         if is_complete {
             return extended.await;

@@ -219,7 +219,8 @@ impl Service {
     ) -> Result<RegistryReply, RetryReason> {
         let broker = &job.broker;
         while Instant::now() < deadline {
-            let (own, snapshot) = (Arc::clone(job), self.replica.pull(broker).await?);
+            let own = Arc::clone(job);
+            let snapshot = self.replica.pull(broker).await?;
             let cursor = snapshot.cursor;
             let answered = broker.blocking(move |_| own.answer(&snapshot, true)).await;
             let Answer { reply, entries } = answered.unwrap_or(Err(Unchecked))?;

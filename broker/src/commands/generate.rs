@@ -115,7 +115,8 @@ impl PrometheusConfig {
             text += &format!("        labels: {{cluster: {}}}\n", quoted(cluster));
         }
         if let Some((user, file)) = self.user.as_ref().zip(self.password_file.as_ref()) {
-            let (user, file) = (quoted(user), quoted(file));
+            let user = quoted(user);
+            let file = quoted(file);
             text += &format!("    basic_auth: {{username: {user}, password_file: {file}}}\n");
         }
         if self.tls || self.ca_file.is_some() {

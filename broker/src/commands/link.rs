@@ -70,7 +70,8 @@ impl ImportUsers {
         // Both clusters often have a user such as "admin". Replacing its password by accident would lock the operator out.
         let existing: BTreeSet<String> =
             admin.describe_users(&[]).await?.into_iter().map(|(name, _)| name).collect();
-        let (mut imported, mut lines) = (Vec::new(), Vec::new());
+        let mut imported = Vec::new();
+        let mut lines = Vec::new();
         for (name, credentials) in image.users().iter() {
             if existing.contains(&**name) && !self.replace {
                 lines.push(format!("kept user {name:?}, which exists here; --replace imports it"));

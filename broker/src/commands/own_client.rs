@@ -15,7 +15,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// Returns a client with the certificate and the credentials of the node that has this configuration. It connects to the node's
 /// inter-broker listener, or to its controller listener if the node is only a controller.
 pub(crate) fn own_client(config: &BrokerConfig) -> Result<Cluster, TlsError> {
-    let (cluster, is_broker) = (&config.cluster, config.node.process_roles.broker);
+    let cluster = &config.cluster;
+    let is_broker = config.node.process_roles.broker;
     let listener = cluster.listeners.iter().find(|listener| match is_broker {
         true => listener.name == cluster.inter_broker,
         false => listener.for_controllers,

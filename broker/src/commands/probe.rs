@@ -47,8 +47,8 @@ fn probe(broker: &Process) -> Result<(), Failure> {
         return check(&address.ok_or_else(unreadable)?, Some("/"));
     }
     let loaded = load(&sources);
-    let (http, listeners) =
-        (&loaded.config().telemetry.http_listener, &loaded.config().cluster.listeners);
+    let http = &loaded.config().telemetry.http_listener;
+    let listeners = &loaded.config().cluster.listeners;
     // Prefer the HTTP port, because it responds even during log recovery.
     let address = http.address.as_ref().or(listeners.first().map(|listener| &listener.bind));
     let address = address.ok_or_else(unreadable)?;

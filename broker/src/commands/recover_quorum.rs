@@ -48,7 +48,8 @@ impl RecoverQuorum {
         config: &BrokerConfig,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let (node, path) = (config.cluster.node_id, metadata_dir::path(&AnyDisk::OS, config));
+        let node = config.cluster.node_id;
+        let path = metadata_dir::path(&AnyDisk::OS, config);
         if !raft::has_log(&AnyDisk::OS, &path) {
             return Err(Failure::failed(format!("{} has no metadata log", path.display()))
                 .advise("run the command on a node that still has its disk"));

@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn a_release_is_refused_while_a_log_starts_before_its_local_records() {
-        let (topic_id, partition) = (TopicId::ZERO, PartitionIndex(0));
+        let topic_id = TopicId::ZERO;
+        let partition = PartitionIndex(0);
         let id = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
         let epoch_range = Some((EpochRange { id, first: Offset::ZERO, end: Offset(9) }, id.epoch));
         let update = Some(RemoteUpdate { epoch_range, ..RemoteUpdate::start_at(Offset(3)) });
@@ -87,7 +88,8 @@ mod tests {
         ]);
         let is_released = |base: i64, start: i64, local_only: &[String]| {
             let dir = tempfile::tempdir().expect("a directory");
-            let (log, starts) = (dir.path().join("clicks-0"), Checkpoint::LogStart.file_name());
+            let log = dir.path().join("clicks-0");
+            let starts = Checkpoint::LogStart.file_name();
             fs::create_dir(&log).expect("a directory");
             fs::write(log.join(format!("{base:020}.log")), "").expect("a segment");
             fs::write(dir.path().join(starts), format!("0\n1\nclicks 0 {start}\n"))

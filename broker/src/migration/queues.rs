@@ -29,7 +29,8 @@ const ARCHIVING_LEVEL: i16 = 31;
 /// Refuses a release that would lose such a group, or could not load its state.
 pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<(), Failure> {
     let (release, level, _) = target;
-    let (mut groups, mut archiving) = (BTreeSet::new(), BTreeSet::new());
+    let mut groups = BTreeSet::new();
+    let mut archiving = BTreeSet::new();
     let mut scan = |dir: &Path| {
         for entry in AnyDisk::OS.list(dir)?.into_iter().filter(|entry| entry.is_dir) {
             let Some(Folder::Partition(id)) = Folder::parse(&entry.name) else { continue };

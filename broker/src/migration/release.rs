@@ -170,10 +170,11 @@ struct StoppedNode {
 
 impl StoppedNode {
     fn open(config: &BrokerConfig) -> Result<Self, Failure> {
-        let (home, found) =
-            (&config.cluster.metadata_log_dir, metadata_dir::path(&AnyDisk::OS, config));
+        let home = &config.cluster.metadata_log_dir;
+        let found = metadata_dir::path(&AnyDisk::OS, config);
         if *home != found {
-            let (home, found) = (home.display(), found.display());
+            let home = home.display();
+            let found = found.display();
             return Err(Failure::failed(format!(
                 "the metadata log is in {found}, but Kafka would look in {home}"
             ))
@@ -345,7 +346,8 @@ fn position(node: NodeId, log: &StoppedLog) -> Result<Position, Failure> {
 
 fn summary(image: &Image) -> String {
     let acls: usize = image.acls().iter().map(|(_, entries)| entries.len()).sum();
-    let (topics, users) = (image.topics(), image.users().iter().count());
+    let topics = image.topics();
+    let users = image.users().iter().count();
     format!(
         "topics: {}, partitions: {}, users: {users}, ACLs: {acls}",
         topics.len(),

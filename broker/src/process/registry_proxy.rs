@@ -49,7 +49,8 @@ pub(super) async fn run(container: RegistryContainer) -> Result<(), String> {
     }
     let shutdown = watch::Sender::new(false);
     for address in &container.listeners {
-        let (names, cluster) = (container.host_names.clone(), container.cluster.clone());
+        let names = container.host_names.clone();
+        let cluster = container.cluster.clone();
         let port = RegistryPort::of_cluster(address, names, cluster, shutdown.subscribe()).await;
         let port = port.map_err(|error| {
             format!("cannot listen on {address}: {error}. Change SCHEMA_REGISTRY_LISTENERS")

@@ -118,7 +118,8 @@ pub fn dev(options: &DevOptions) -> ExitCode {
             serve(&sources, dev_cluster::prepare_demo(options, &dir), |running| {
                 let address = running.first_address();
                 let demo = address.parse().ok().filter(|_| options.demo);
-                let (console, registry) = (running.http_address(), running.registry_address());
+                let console = running.http_address();
+                let registry = running.registry_address();
                 let members = Vec::new();
                 print!("{}", Banner { options, address, console, registry, dir: &dir, members });
                 demo.map(|address| Demo::begin(vec![address]))

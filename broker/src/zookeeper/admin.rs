@@ -71,7 +71,8 @@ pub(super) async fn create(
                 let why = format!("create /config/topics/{name} first, on the same connection");
                 return Err(Failure::invalid(why));
             };
-            let (assignment, configs) = (assignment(data)?, new.config.into_iter().collect());
+            let assignment = assignment(data)?;
+            let configs = new.config.into_iter().collect();
             let topics = [NewTopic { assignment, configs, ..NewTopic::new(topic(name)?.as_str()) }];
             admin.create_topics(&topics, false).await.and_then(all)
         }
@@ -110,7 +111,8 @@ pub(super) async fn update(
             admin.alter_configs(&Resource::Topic(name.to_owned()), &changes, false).await
         }
         ["brokers", "topics", name] => {
-            let (current, wanted) = (assignment(current)?, assignment(data)?);
+            let current = assignment(current)?;
+            let wanted = assignment(data)?;
             let Some(added) = wanted.strip_prefix(current.as_slice()) else {
                 let why = "partitions can only be added. Use a reassignment to move replicas";
                 return Err(Failure::invalid(why));
@@ -150,7 +152,8 @@ fn plan(data: &[u8]) -> Result<Vec<(TopicPartition, Vec<NodeId>)>, Failure> {
     let PlanDocument { partitions } = parse(data)?;
     let mut plan = Vec::new();
     for one in partitions {
-        let (topic, partition) = (topic(&one.topic)?, PartitionIndex(one.partition));
+        let topic = topic(&one.topic)?;
+        let partition = PartitionIndex(one.partition);
         plan.push((TopicPartition { topic, partition }, brokers(one.replicas)));
     }
     Ok(plan)
@@ -170,7 +173,8 @@ fn topic(name: &str) -> Result<TopicName, Failure> {
 fn parse<T: DeserializeOwned>(data: &[u8]) -> Result<T, Failure> {
     // The parser's message is left out, because it may quote the whole document.
     serde_json::from_slice(data).map_err(|error| {
-        let (line, column) = (error.line(), error.column());
+        let line = error.line();
+        let column = error.column();
         Failure::invalid(format!(
             "the data is not in Kafka's JSON format, at line {line}, column {column}"
         ))

@@ -78,7 +78,8 @@ async fn serve_session(
     mut handler: Handler<'_>,
     peer: &Peer,
 ) -> Result<(), Closed> {
-    let (limit, wake) = (handler.timeout, Arc::clone(&handler.wake));
+    let limit = handler.timeout;
+    let wake = Arc::clone(&handler.wake);
     let mut deadline = Instant::now() + limit;
     loop {
         socket.watch_bytes = handler.watch_bytes();

@@ -68,10 +68,8 @@ async fn accept(port: &port::Port, service: &Arc<Service>) {
         let address = from.ip().to_canonical();
         peers.retain(|other, peer| *other == address || Arc::strong_count(peer) > 1);
         let config = service.broker.config();
-        let (total_max, peer_max) = (
-            config.zookeeper.zookeeper_max_connections,
-            config.zookeeper.zookeeper_max_connections_per_ip,
-        );
+        let total_max = config.zookeeper.zookeeper_max_connections;
+        let peer_max = config.zookeeper.zookeeper_max_connections_per_ip;
         let new_peer = || Arc::new(Peer::new(&service.broker, address));
         let peer = peers.entry(address).or_insert_with(new_peer);
         if connections.len() >= total_max {

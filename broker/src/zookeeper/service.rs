@@ -78,7 +78,8 @@ impl Service {
         command: Command,
         limit: Duration,
     ) -> Result<Outcome, Failure> {
-        let (id, time_ms) = (self.broker.platform().random.seed(), self.broker.date().get());
+        let id = self.broker.platform().random.seed();
+        let time_ms = self.broker.date().get();
         let (sender, applied) = oneshot::channel();
         self.state().waiting.insert(id, sender);
         let written = async {
@@ -104,8 +105,9 @@ impl Service {
     /// Denies all access to the log's topic, unless that ACL exists. Only super users, such as the brokers, can then read or forge
     /// records, because a denial overrides every other ACL. Brokers without the service enforce it too.
     pub(super) async fn protect_log(&self) -> Result<(), Failure> {
-        let (resource, operation, permission) =
-            (ResourceType::Topic, Operation::All, Permission::Deny);
+        let resource = ResourceType::Topic;
+        let operation = Operation::All;
+        let permission = Permission::Deny;
         let entry =
             AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
         let image = self.broker.image();
@@ -114,7 +116,9 @@ impl Service {
         if exists || self.broker.authorizer().is_none() {
             return Ok(());
         }
-        let (name, principal, host) = (LOG_TOPIC.into(), ANY_USER.into(), ANY.into());
+        let name = LOG_TOPIC.into();
+        let principal = ANY_USER.into();
+        let host = ANY.into();
         let pattern = PatternType::Literal;
         let acls = [Acl { resource, name, pattern, principal, host, operation, permission }];
         let created = Box::pin(self.admin.create_acls(&acls)).await;
@@ -163,7 +167,8 @@ impl Service {
 
     /// Logs why a client's request or connection has failed, at most once a second.
     pub(super) fn report(&self, address: IpAddr, why: &str) {
-        let (mut next, now) = (self.next_report.lock(), Instant::now());
+        let mut next = self.next_report.lock();
+        let now = Instant::now();
         if now >= *next {
             *next = now + REPORT_INTERVAL;
             warn!(%address, why, "cannot serve a ZooKeeper client");

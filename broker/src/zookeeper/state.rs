@@ -50,7 +50,8 @@ impl State {
 
     /// Applies an entry, fires its watches, and passes its outcome to the request that waits for it.
     pub(super) fn apply(&mut self, offset: i64, entry: Entry) {
-        let (waiter, mut events) = (self.waiting.remove(&entry.id), Vec::new());
+        let waiter = self.waiting.remove(&entry.id);
+        let mut events = Vec::new();
         let outcome = self.store.apply(offset, entry, &mut events);
         self.fire(&events);
         self.wrote_last = waiter.is_some();

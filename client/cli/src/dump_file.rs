@@ -172,7 +172,8 @@ impl<R: Read> DumpReader<R> {
 fn decode(payload: Bytes) -> Result<Vec<Record>, String> {
     let unpacked =
         RecordBatch::parse(payload).and_then(|batch| batch.records_within(FRAME_BYTES_MAX));
-    let (mut records, mut items) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut items = 0;
     for record in unpacked.map_err(|error| error.to_string())?.with_headers_max(ITEMS_MAX) {
         let record = record.map_err(|error| error.to_string())?;
         items += 1 + record.headers.len();

@@ -40,8 +40,10 @@ pub fn read(text: &str) -> Result<Value, String> {
 fn check_size(text: &str) -> Result<(), String> {
     let mut parser = Parser::new_from_str(text);
     // Each open collection has its anchor, and the size of the document where it began.
-    let (mut open, mut anchors) = (Vec::new(), BTreeMap::new());
-    let (mut size, mut aliased) = (0, 0);
+    let mut open = Vec::new();
+    let mut anchors = BTreeMap::new();
+    let mut size = 0;
+    let mut aliased = 0;
     while let Ok((event, at)) = parser.next_token() {
         let start = size;
         size += size_of::<Yaml>();

@@ -224,7 +224,8 @@ impl Decoder {
 
     /// Returns the ids to fetch, in the order of the records.
     fn missing(&self, records: &[Record]) -> Vec<Lookup> {
-        let (mut seen, mut missing) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut missing = Vec::new();
         for (record, part) in
             records.iter().flat_map(|record| [(record, Part::Key), (record, Part::Value)])
         {

@@ -159,7 +159,8 @@ impl Registry {
         let text = version.schema.as_str().into();
         let mut source =
             Source { format: version.format, text, imports: Vec::new(), is_stored: true };
-        let (mut names, mut bytes) = (BTreeSet::new(), version.schema.len());
+        let mut names = BTreeSet::new();
+        let mut bytes = version.schema.len();
         // The path from the version to the current reference. An import is complete after its own references.
         let mut path = vec![(None, version.qualified_references())];
         while let Some((_, pending)) = path.last_mut() {
@@ -267,8 +268,8 @@ async fn ask_server(
     let url = format!("{}{}", base.as_str().trim_end_matches('/'), call.target);
     let request =
         client.request(method, url).header(ACCEPT, MEDIA_TYPE).header(CONTENT_TYPE, MEDIA_TYPE);
-    let (mut response, mut body) =
-        (request.body(call.body).send().await.map_err(broken)?, Vec::new());
+    let mut response = request.body(call.body).send().await.map_err(broken)?;
+    let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(broken)? {
         if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
             return Err(failed(&format_args!(

@@ -226,7 +226,8 @@ impl Admin {
             .on_controller(|connection: Connection| async move { connection.call(request).await })
             .await?;
         let outcome = |resource: &Resource| {
-            let (name, doing) = (resource.name(), || format!("change the settings of {resource}"));
+            let name = resource.name();
+            let doing = || format!("change the settings of {resource}");
             let result = response.responses.iter().find(|result| *result.resource_name == *name);
             result.map_or_else(
                 || Err(Error::refused(doing(), ErrorCode::UnknownServerError, None)),

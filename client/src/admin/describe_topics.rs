@@ -54,7 +54,9 @@ impl TopicDescription {
             eligible: None,
             last_known_eligible: None,
         };
-        let (name, id, internal) = (topic.name.clone(), topic.id, topic.internal);
+        let name = topic.name.clone();
+        let id = topic.id;
+        let internal = topic.internal;
         Self { name, id, internal, partitions: topic.partitions.iter().map(partition).collect() }
     }
 

@@ -61,7 +61,9 @@ impl Admin {
         let request = DescribeLinks { name: name.map(str::to_owned) };
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let responses = join_all(view.brokers.keys().map(|id| self.links_of(*id, &request))).await;
-        let (mut links, mut failures, mut has_response) = (Vec::new(), Vec::new(), false);
+        let mut links = Vec::new();
+        let mut failures = Vec::new();
+        let mut has_response = false;
         for (id, response) in view.brokers.keys().zip(responses) {
             has_response |= response.is_ok();
             match response {

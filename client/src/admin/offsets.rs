@@ -146,7 +146,8 @@ impl Admin {
             .with_topics(offsets::to_commit(offsets));
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
-                let (versions, address) = (connection.versions(), connection.address());
+                let versions = connection.versions();
+                let address = connection.address();
                 let version = versions.pick_up_to(ApiKey::OffsetCommit, limit, address)?;
                 let response = connection.send(request, version, Duration::ZERO).await?.await?;
                 for topic in &response.topics {

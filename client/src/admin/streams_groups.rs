@@ -61,7 +61,8 @@ impl GroupDescription {
 
     /// Returns the source topics of a streams group, and its internal topics.
     pub fn topology(&self) -> [BTreeSet<&str>; 2] {
-        let (mut sources, mut internal) = (BTreeSet::new(), BTreeSet::new());
+        let mut sources = BTreeSet::new();
+        let mut internal = BTreeSet::new();
         if let GroupType::Streams(group) = &self.group_type {
             for part in group.topology.iter().flat_map(|topology| &topology.subtopologies).flatten()
             {

@@ -37,10 +37,12 @@ impl Survey {
     /// Returns a planner for the cluster as it will be when the reassignments in progress have ended.
     pub fn planner(&self) -> Planner {
         let mut brokers: Vec<_> = self.brokers.iter().map(|(id, one)| one.broker(*id)).collect();
-        let (sizes, rates) = (self.sizes(), self.traffic().unwrap_or_default());
+        let sizes = self.sizes();
+        let rates = self.traffic().unwrap_or_default();
         let mut partitions = Vec::with_capacity(self.replicas.len());
         for (id, replicas) in &self.replicas {
-            let (mut replicas, bytes) = (replicas.clone(), sizes.get(id).copied().unwrap_or(0));
+            let mut replicas = replicas.clone();
+            let bytes = sizes.get(id).copied().unwrap_or(0);
             if let Some(moving) = self.ongoing.get(id) {
                 replicas.clone_from(&moving.replicas);
                 replicas.retain(|id| !moving.removing.contains(id));
@@ -140,8 +142,8 @@ impl SurveyedBroker {
         let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
         let replicas =
             here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
-        let (capacity, headroom) =
-            (dir.total_bytes.unwrap_or(0).unsigned_abs(), self.headroom(dir).unwrap_or(0));
+        let capacity = dir.total_bytes.unwrap_or(0).unsigned_abs();
+        let headroom = self.headroom(dir).unwrap_or(0);
         Disk { path: dir.path.clone(), capacity, headroom, replicas: replicas.collect() }
     }
 

@@ -14,7 +14,8 @@ pub(super) async fn fetch_metadata(
     wanted: &TopicSelection,
 ) -> Result<MetadataResponse, Error> {
     if *wanted != TopicSelection::Brokers {
-        let (doing, why) = ("list topics", "controllers do not list topics; ask a broker");
+        let doing = "list topics";
+        let why = "controllers do not list topics; ask a broker";
         return Err(Error::refused(doing, ErrorCode::UnsupportedEndpointType, Some(why)));
     }
     let wanted = EndpointType::Controllers.code();

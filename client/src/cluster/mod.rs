@@ -274,7 +274,8 @@ impl Cluster {
     /// Explains a connection failure. If the client has never reached an advertised address, and none is a bootstrap address,
     /// the advertised addresses are assumed to be wrong. Otherwise the broker is down.
     fn advertised(&self, node: NodeId, advertised: &Address, error: Error) -> Error {
-        let (view, given) = (self.view(), &self.options().bootstrap);
+        let view = self.view();
+        let given = &self.options().bootstrap;
         let bootstrap = {
             let nodes = self.shared.nodes.lock();
             nodes.bootstrap_address().filter(|_| {

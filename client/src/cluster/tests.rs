@@ -74,7 +74,8 @@ async fn serve(mut stream: DuplexStream, mut behaviour: Behaviour, dropped: bool
     loop {
         while let Ok(Some(mut frame)) = decoder.take() {
             let head = decode_request_head(&mut frame).expect("the client sends valid headers");
-            let (version, id) = (head.version, head.correlation_id);
+            let version = head.version;
+            let id = head.correlation_id;
             let bytes = match head.key() {
                 Some(ApiKey::ApiVersions) => encoded(version, id, &versions()),
                 key if dropped && (behaviour.drops_at.is_none() || behaviour.drops_at == key) => {
@@ -179,7 +180,8 @@ async fn separate_group_connections_do_not_block_each_other() {
     // other until the request timed out.
     let (cluster, connections) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let (one, other) = (cluster.with_own_lanes(), cluster.with_own_lanes());
+    let one = cluster.with_own_lanes();
+    let other = cluster.with_own_lanes();
     let mut lanes = Vec::new();
     for member in [&one, &other, &one.clone()] {
         lanes.push(member.node(leader, Lane::Group).await.expect("a lane"));

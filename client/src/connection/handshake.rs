@@ -61,7 +61,8 @@ impl Versions {
         };
         let highest = (*ours.end()).min(*theirs.end()).min(limit);
         if highest < *ours.start() || highest < *theirs.start() {
-            let (ours, theirs) = (Range(&ours), Range(&theirs));
+            let ours = Range(&ours);
+            let theirs = Range(&theirs);
             return unsupported(format!(
                 "it supports {api:?} {theirs}, but this client supports {ours}"
             ));

@@ -101,7 +101,9 @@ async fn beat(connection: &Connection) -> impl Future<Output = Result<i32, Error
 #[tokio::test]
 async fn pipelined_requests_get_their_own_responses() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let (a, b, c) = (beat(&connection).await, beat(&connection).await, beat(&connection).await);
+    let a = beat(&connection).await;
+    let b = beat(&connection).await;
+    let c = beat(&connection).await;
     let mut heads = Vec::new();
     for _ in 0..3 {
         heads.push(script.request().await.expect("three were sent").0);
@@ -117,7 +119,8 @@ async fn pipelined_requests_get_their_own_responses() {
 #[tokio::test]
 async fn a_response_out_of_order_closes_the_connection() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let (a, b) = (beat(&connection).await, beat(&connection).await);
+    let a = beat(&connection).await;
+    let b = beat(&connection).await;
     script.request().await.expect("a");
     let (second, _) = script.request().await.expect("b");
     script.beat(&second, 20).await;
@@ -142,7 +145,8 @@ async fn a_response_without_a_caller_is_dropped() {
 #[tokio::test]
 async fn a_lost_connection_fails_all_pending_requests_with_a_retriable_error() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let (a, b) = (beat(&connection).await, beat(&connection).await);
+    let a = beat(&connection).await;
+    let b = beat(&connection).await;
     script.request().await.expect("a");
     drop(script);
     for answer in [a.await, b.await] {
@@ -158,7 +162,8 @@ async fn a_lost_connection_fails_all_pending_requests_with_a_retriable_error() {
 #[tokio::test(start_paused = true)]
 async fn a_request_that_times_out_fails_those_behind_it() {
     let (connection, _silent) = connected(ConnectionOptions::default()).await;
-    let (a, b) = (beat(&connection).await, beat(&connection).await);
+    let a = beat(&connection).await;
+    let b = beat(&connection).await;
     let error = a.await.expect_err("there is no response");
     assert!(matches!(&error, Error::TimedOut { doing, .. } if doing.contains("Heartbeat")));
     assert_eq!(b.await, Err(error));

@@ -44,7 +44,9 @@ impl Consumer {
             .with_group_instance_id(self.options.instance.clone().map(StrBytes::from_string))
             .with_retention_time_ms(-1)
             .with_topics(offsets::to_commit(offsets));
-        let (cluster, request, group) = (&self.cluster.clone(), &request, &group);
+        let cluster = &self.cluster.clone();
+        let request = &request;
+        let group = &group;
         let gone = cluster
             .retrying(|| async move {
                 let answer = coordinator(cluster, group).await?.call(request).await?;

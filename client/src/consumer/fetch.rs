@@ -135,7 +135,8 @@ impl Fetcher {
         let by_id = partitions.keys().all(|of| view.topic_id(&of.topic) != TopicId::ZERO);
         let limit = if by_id { i16::MAX } else { BY_NAME_MAX };
         let requested = partitions.clone();
-        let (cluster, view) = (self.cluster.clone(), Arc::clone(view));
+        let cluster = self.cluster.clone();
+        let view = Arc::clone(view);
         let wait = self.options.fetch_wait;
         self.in_flight.push(Box::pin(async move {
             let result = fetch(&cluster, leader, &request, limit, wait).await;

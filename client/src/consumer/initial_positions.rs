@@ -36,7 +36,8 @@ impl Consumer {
 
     /// Fetches the group's committed offsets for these partitions.
     async fn fetch_committed(&mut self, partitions: &[TopicPartition]) -> Result<Committed, Error> {
-        let (cluster, group) = (self.cluster.clone(), self.group()?);
+        let cluster = self.cluster.clone();
+        let group = self.group()?;
         let isolation = self.options.isolation;
         let fetch =
             |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
@@ -50,7 +51,8 @@ impl Consumer {
         if wanted.is_empty() {
             return Ok(());
         }
-        let (cluster, isolation) = (self.cluster.clone(), self.options.isolation);
+        let cluster = self.cluster.clone();
+        let isolation = self.options.isolation;
         let fetch = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
         let listed = self.pending.places.answer(wanted, fetch).await?;
         for (partition, result) in listed {

@@ -390,8 +390,8 @@ mod tests {
     {
         let options = crate::ClusterOptions::new(vec![crate::Address::new("127.0.0.1", 1)]);
         let mut consumer = Consumer::new(Cluster::lazily(options), ConsumerOptions::in_group("g"));
-        let ((commands, heard), (teller, events)) =
-            (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        let (commands, heard) = mpsc::unbounded_channel();
+        let (teller, events) = mpsc::unbounded_channel();
         let polled = std::sync::Arc::new(parking_lot::Mutex::new(Instant::now()));
         consumer.membership = Some(Membership { commands, events, polled });
         (consumer, heard, teller)

@@ -79,8 +79,8 @@ impl Peek {
             };
         let records = data.records.unwrap_or_default();
         if records.is_empty() && at.get() < data.high_watermark {
-            let (doing, why) =
-                (format!("read offset {at} of {of}"), "a quota or the object store delays it");
+            let doing = format!("read offset {at} of {of}");
+            let why = "a quota or the object store delays it";
             return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(why)));
         }
         Ok(BatchHeader::read(&records).ok())

@@ -89,7 +89,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_slow_response_is_returned_by_a_later_poll() {
         // Regression test: if brokers took over 0.1 s to respond, each poll dropped the request of the previous one.
-        let (mut pending, mut calls, mut polls) = (PendingRequest::default(), 0, 1);
+        let mut pending = PendingRequest::default();
+        let mut calls = 0;
+        let mut polls = 1;
         while poll(&mut pending, 7, &mut calls).await.is_none() {
             polls += 1;
             assert!(polls < 20, "it never comes");
@@ -99,7 +101,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_new_request_does_not_get_the_response_to_the_last_one() {
-        let (mut pending, mut calls) = (PendingRequest::default(), 0);
+        let mut pending = PendingRequest::default();
+        let mut calls = 0;
         assert_eq!(poll(&mut pending, 1, &mut calls).await, None);
         sleep(Duration::from_secs(2)).await;
         assert_eq!(poll(&mut pending, 2, &mut calls).await, None);

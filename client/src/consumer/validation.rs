@@ -149,7 +149,8 @@ mod tests {
     /// Regression: a former leader with a hung disk reset a committed offset, and a transactional copier copied its records again.
     #[test]
     fn an_outdated_leader_resets_the_position_only_if_no_other_appears() {
-        let ((of, mut positions), now) = (reader(), Instant::now());
+        let (of, mut positions) = reader();
+        let now = Instant::now();
         let slot = positions.get_mut(&of).expect("it is assigned");
         assert!(!slot.doubts(LeaderEpoch(3), now) && !slot.doubts(LeaderEpoch::NONE, now));
         assert!(slot.doubts(LeaderEpoch(2), now));

@@ -184,7 +184,8 @@ fn refused_records_have_their_real_cause() {
 #[test]
 fn only_a_steady_writer_that_stops_is_silent() {
     let of = |hosts: &[Rhythm]| vec![seeing(writes(hosts))];
-    let (stopped, running) = (every(1, HOUR, 70), every(1, HOUR, 0));
+    let stopped = every(1, HOUR, 70);
+    let running = every(1, HOUR, 0);
     let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
     let crowded = TopicWrites { is_crowded: true, ..writes(&[stopped, running]) };
     let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));

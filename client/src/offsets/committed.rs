@@ -145,7 +145,8 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
         let Ok(topic) = TopicName::new(topic) else { return Ok(()) };
         let of = TopicPartition { topic, partition: PartitionIndex(index) };
         let metadata = metadata.map(ToString::to_string).unwrap_or_default();
-        let (offset, leader_epoch) = (Offset(offset), LeaderEpoch(epoch));
+        let offset = Offset(offset);
+        let leader_epoch = LeaderEpoch(epoch);
         let found = CommittedOffset { offset, leader_epoch, metadata };
         committed.insert(of, Some(found).filter(|found| found.offset >= Offset::ZERO));
         Ok::<(), Error>(())

@@ -107,7 +107,8 @@ impl Batch {
 
     /// Returns the [`Delivery`] future for the last record.
     pub(super) fn delivery_of_last(&self, timestamp: TimestampMs) -> Delivery {
-        let (partition, place) = (self.partition.clone(), i64::from(self.count) - 1);
+        let partition = self.partition.clone();
+        let place = i64::from(self.count) - 1;
         Delivery { partition, place, timestamp, share: self.share.clone() }
     }
 

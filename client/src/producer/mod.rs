@@ -318,7 +318,8 @@ impl Shared {
     fn settle(&self, batch: Batch, outcome: Outcome) {
         if let Some(watcher) = &self.watcher {
             let outcome = outcome.as_ref().map(|acked| acked.base_offset);
-            let (partition, notes) = (&batch.partition, batch.notes());
+            let partition = &batch.partition;
+            let notes = batch.notes();
             watcher.settled(Settled { partition, notes, outcome });
         }
         let bytes = batch.settle(outcome);

@@ -477,7 +477,9 @@ mod tests {
         }
         let mut taken = story.take_all().into_iter();
         let mut next = || taken.next().expect("three were taken");
-        let (a, b, c) = (next(), next(), next());
+        let a = next();
+        let b = next();
+        let c = next();
         story.come_back(a, ErrorCode::NotLeaderOrFollower, false);
         drop(story.append());
         story.rest();
@@ -512,7 +514,8 @@ mod tests {
             drop(story.append());
         }
         let mut taken = story.take_all().into_iter();
-        let (a, b) = (taken.next().expect("taken"), taken.next().expect("taken"));
+        let a = taken.next().expect("taken");
+        let b = taken.next().expect("taken");
         story.queue.fail_batch(&a, true);
         a.settle(Err(trouble(ErrorCode::MessageTooLarge)));
         story.come_back(b, ErrorCode::OutOfOrderSequenceNumber, false);
@@ -541,7 +544,8 @@ mod tests {
             drop(story.append());
         }
         let mut taken = story.take_all().into_iter();
-        let (a, b) = (taken.next().expect("taken"), taken.next().expect("taken"));
+        let a = taken.next().expect("taken");
+        let b = taken.next().expect("taken");
         story.queue.fail_batch(&a, false);
         story.come_back(b, ErrorCode::NetworkException, false);
         story.rest();

@@ -54,7 +54,8 @@ pub fn parse(text: &str) -> Result<Vec<Property>, MalformedEscape> {
 fn logical_lines(text: &str) -> impl Iterator<Item = (usize, String)> {
     let mut lines = natural_lines(text).enumerate().peekable();
     std::iter::from_fn(move || {
-        let (mut begin, mut joined) = (0, String::new());
+        let mut begin = 0;
+        let mut joined = String::new();
         while let Some((at, line)) = lines.next() {
             let line = line.trim_start_matches(is_blank);
             // Skip comments until the logical line has content, even if the previous line was only a backslash.

@@ -95,7 +95,8 @@ impl Providers {
         value: &str,
         environment: impl Fn(&str) -> Option<String>,
     ) -> Result<Option<String>, ProviderError> {
-        let (mut resolved, mut end) = (String::new(), 0);
+        let mut resolved = String::new();
+        let mut end = 0;
         for variable in Variable::all_in(value) {
             let Some(provider) = self.0.get(variable.provider) else { continue };
             resolved.push_str(&value[end..variable.start]);
@@ -213,7 +214,8 @@ impl AllowedPaths {
         }
         let real = fs::canonicalize(path).map_err(unreadable)?;
         if !self.0.iter().any(|allowed| real.starts_with(allowed)) {
-            let (real, provider) = (real.display(), variable.provider);
+            let real = real.display();
+            let provider = variable.provider;
             let why = format!("{real} is outside {LIST}.{provider}.param.allowed.paths");
             return Err(ProviderError::new(variable.text, why, "Move the file, or allow its path"));
         }

@@ -79,7 +79,8 @@ proptest! {
     ) {
         let mut text = String::new();
         for (key, value) in &pairs {
-            let (key, value) = (written(key, line_end), written(value, line_end));
+            let key = written(key, line_end);
+            let value = written(value, line_end);
             text.push_str(&format!("{between}{line_end}{key}{separator}{value}{line_end}"));
         }
         let read = parse(&text).expect("well formed");

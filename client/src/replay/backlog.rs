@@ -64,7 +64,8 @@ impl Backlog {
     /// Fails if another topic has taken the name, by which a replay fetches and commits.
     #[boxed]
     pub(super) async fn check_topic(&self, admin: &Admin) -> Result<(), Error> {
-        let (cluster, topic) = (admin.cluster(), &self.topic);
+        let cluster = admin.cluster();
+        let topic = &self.topic;
         let view = cluster.retrying(|| cluster.require(std::slice::from_ref(topic))).await?;
         if view.topics.get(topic).is_some_and(|it| it.id == self.id) {
             return Ok(());

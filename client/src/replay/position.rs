@@ -50,13 +50,15 @@ pub(super) async fn load(
     partitions: &[TopicPartition],
     waits: bool,
 ) -> Result<Committed, Error> {
-    let (exact, copy) = (position_group(group), copy_group(group));
+    let exact = position_group(group);
+    let copy = copy_group(group);
     let isolation = if waits { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
     // A replay that begins meanwhile writes in the opposite order, so its position cannot look expired.
     let mut position = fetch(admin, &copy, partitions, isolation).await?;
     let current = fetch(admin, &exact, partitions, isolation).await?;
     position.extend(current.clone());
-    let (exact, copy) = (shell_word(&exact), shell_word(&copy));
+    let exact = shell_word(&exact);
+    let copy = shell_word(&copy);
     for (of, CommittedOffset { offset, metadata, .. }) in &position {
         // An offset that a user has set has no id.
         if metadata.trim_end_matches(UNFINISHED).parse().is_ok_and(|id: TopicId| id != topic) {

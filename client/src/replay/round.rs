@@ -99,7 +99,9 @@ impl<'a> Source<'a> {
         before: &Report,
     ) -> Result<ReplayBatch, Error> {
         let mut round = ReplayBatch { entries: Vec::new(), next: offsets.start };
-        let (mut replayed, mut failures, mut bytes) = (before.total(), before.failures.len(), 0);
+        let mut replayed = before.total();
+        let mut failures = before.failures.len();
+        let mut bytes = 0;
         while round.next < offsets.end
             && round.entries.len() < ENTRIES_MAX
             && !limit.is_reached_by(bytes)
@@ -146,7 +148,8 @@ impl<'a> Source<'a> {
         let letter =
             DeadLetterRecord::parse(record).filter(|letter| letter.group == self.plan.group);
         let Some(mut letter) = letter else { return Ok(Entry::Foreign) };
-        let (origin, offset) = (&letter.origin, letter.offset);
+        let origin = &letter.origin;
+        let offset = letter.offset;
         let Some(&target) = self.targets.get(&origin.topic) else {
             return Ok(Entry::Failed(format!(
                 "its topic \"{}\" is deleted, is hidden from you, or is not read by the group",

@@ -74,7 +74,8 @@ impl<'a> Writer<'a> {
     }
 
     async fn write(&self, jobs: Vec<Record>, backlog: &Backlog) -> Result<(), Error> {
-        let (mut deliveries, mut errors) = (Vec::new(), Vec::new());
+        let mut deliveries = Vec::new();
+        let mut errors = Vec::new();
         for job in jobs {
             match self.producer.send(job).await {
                 Ok(delivery) => deliveries.push(delivery),

@@ -242,8 +242,8 @@ mod tests {
     fn a_setting_may_change_options_of_more_than_one_kind() {
         let mut settings = Settings::default();
         settings.set("request.timeout.ms", "1234").expect("a setting");
-        let (mut cluster, mut producer) =
-            (ClusterOptions::new(Vec::new()), ProducerOptions::default());
+        let mut cluster = ClusterOptions::new(Vec::new());
+        let mut producer = ProducerOptions::default();
         settings.apply_to_cluster(&mut cluster).expect("there is nothing to read");
         settings.apply_to_producer(&mut producer);
         let span = Duration::from_millis(1234);

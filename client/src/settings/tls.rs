@@ -33,7 +33,8 @@ impl Settings {
     /// Replaces the files of certificates and keys with their content, so that the settings also work on other machines. A private key is
     /// decrypted, and the passwords of the files are removed.
     pub fn embed_files(&mut self) -> Result<(), InvalidSetting> {
-        let (trusted, identity) = (self.trusted()?, self.identity()?);
+        let trusted = self.trusted()?;
+        let identity = self.identity()?;
         let is_for_file = |key: &str| key.ends_with(".location") || key.ends_with(".password");
         // A key without its certificate stays encrypted.
         let is_needed = |key: &str| key == "ssl.key.password" && identity.is_none();

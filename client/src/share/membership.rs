@@ -30,7 +30,8 @@ impl Membership {
         topics: Vec<TopicName>,
         report: UnboundedSender<Result<Vec<Place>, Error>>,
     ) {
-        let (mut epoch, backoff) = (JOIN, self.cluster.options().backoff);
+        let mut epoch = JOIN;
+        let backoff = self.cluster.options().backoff;
         loop {
             let names = (epoch == JOIN).then(|| topics.iter().map(|name| text(name)).collect());
             let pause = match self.heartbeat(epoch, names).await {
@@ -76,7 +77,8 @@ impl Membership {
         member_epoch: i32,
         subscribed_topic_names: Option<Vec<StrBytes>>,
     ) -> Result<ShareGroupHeartbeatResponse, Error> {
-        let (group_id, member_id) = (self.group.clone(), self.member.clone());
+        let group_id = self.group.clone();
+        let member_id = self.member.clone();
         let request = &ShareGroupHeartbeatRequest {
             group_id,
             member_id,

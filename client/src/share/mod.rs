@@ -127,7 +127,8 @@ impl ShareConsumer {
     pub fn new(cluster: &Cluster, options: ShareOptions, topics: Vec<TopicName>) -> Self {
         let cluster = cluster.with_own_lanes();
         let member = text(&cluster.options().platform.random.text());
-        let ((sender, assignments), mut heartbeats) = (mpsc::unbounded_channel(), JoinSet::new());
+        let (sender, assignments) = mpsc::unbounded_channel();
+        let mut heartbeats = JoinSet::new();
         heartbeats.spawn(
             Membership {
                 cluster: cluster.clone(),
@@ -226,7 +227,8 @@ impl ShareConsumer {
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = self.drain(Purpose::Close).await;
         self.heartbeats.shutdown().await;
-        let (cluster, group) = (self.cluster.clone(), text(&self.options.group));
+        let cluster = self.cluster.clone();
+        let group = text(&self.options.group);
         // If leaving times out, the coordinator removes this member when its session expires.
         let limit = cluster.options().connection.request_timeout;
         drop(timeout(limit, Membership { cluster, group, member: self.member }.leave()).await);

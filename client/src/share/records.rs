@@ -46,8 +46,8 @@ pub(super) fn decode(
                     continue;
                 }
                 range.start = offset.get() + 1;
-                let (leader_epoch, timestamp_type) =
-                    (header.partition_leader_epoch, header.timestamp_type());
+                let leader_epoch = header.partition_leader_epoch;
+                let timestamp_type = header.timestamp_type();
                 let record = Record {
                     partition: partition.clone(),
                     offset,

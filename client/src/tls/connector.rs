@@ -73,7 +73,8 @@ impl fmt::Debug for Tls {
 impl Connector for Tls {
     fn connect(&self, address: &Address) -> BoxFuture<'static, io::Result<Stream>> {
         let host = ServerName::try_from(address.host.clone());
-        let (stream, connector) = (self.under.connect(address), self.connector.clone());
+        let stream = self.under.connect(address);
+        let connector = self.connector.clone();
         async move {
             let host = host.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
             let Stream { reader, writer } = stream.await?;
@@ -86,7 +87,8 @@ impl Connector for Tls {
 
     fn certificate_ends(&self, address: &Address) -> BoxFuture<'static, Option<Duration>> {
         let host = ServerName::try_from(address.host.clone());
-        let (stream, connector) = (self.under.connect(address), self.connector.clone());
+        let stream = self.under.connect(address);
+        let connector = self.connector.clone();
         async move {
             let Stream { reader, writer } = stream.await.ok()?;
             let secured =

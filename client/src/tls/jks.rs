@@ -86,7 +86,8 @@ fn decrypt(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, U
     let encrypted = encrypted_data(encrypted).map_err(|_| damaged())?;
     let (salt, rest) = encrypted.split_first_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
     let (encrypted, digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
-    let (password, mut mask) = (utf16(password), *salt);
+    let password = utf16(password);
+    let mut mask = *salt;
     let mut key = Vec::with_capacity(encrypted.len());
     for part in encrypted.chunks(SHA1_OUTPUT_LEN) {
         mask = sha1(&[&password, &mask]);

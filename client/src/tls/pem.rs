@@ -83,7 +83,8 @@ struct Section<'a> {
 }
 
 fn sections(text: &str) -> Result<Vec<Section<'_>>, Unreadable> {
-    let (mut found, mut rest) = (Vec::new(), text);
+    let mut found = Vec::new();
+    let mut rest = text;
     while let Some((_, begun)) = rest.split_once("-----BEGIN ") {
         let torn = || Unreadable::Damaged("first line".into());
         let (label, begun) = begun.split_once("-----").ok_or_else(torn)?;

@@ -97,7 +97,8 @@ mod tests {
     #[tokio::test]
     async fn small_reads_get_everything_in_order() {
         let sent: Vec<u8> = (0..200_000).map(|number| number as u8).collect();
-        let (mut stream, mut read) = (ReadAhead::of(&sent[..]), Vec::new());
+        let mut stream = ReadAhead::of(&sent[..]);
+        let mut read = Vec::new();
         let mut piece = [0; 4096];
         loop {
             match stream.read(&mut piece).await.expect("it is there") {

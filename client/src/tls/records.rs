@@ -78,7 +78,8 @@ mod tests {
     #[tokio::test]
     async fn data_is_read_one_record_at_a_time() {
         let sent = vec![7; 3 * RECORD + 5];
-        let (mut stream, mut read) = (Records(&sent[..]), Vec::with_capacity(1 << 20));
+        let mut stream = Records(&sent[..]);
+        let mut read = Vec::with_capacity(1 << 20);
         assert_eq!(stream.read_buf(&mut read).await.expect("it is there"), RECORD);
         stream.read_to_end(&mut read).await.expect("it is there");
         assert_eq!(read, sent);

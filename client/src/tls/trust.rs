@@ -50,7 +50,8 @@ impl Trust {
         };
         let certificates =
             certificates.unwrap_or_else(|| rustls_native_certs::load_native_certs().certs);
-        let (mut all, mut authorities) = (RootCertStore::empty(), RootCertStore::empty());
+        let mut all = RootCertStore::empty();
+        let mut authorities = RootCertStore::empty();
         all.add_parsable_certificates(certificates.iter().cloned());
         if all.is_empty() {
             return Err(Error::General(why.into()));

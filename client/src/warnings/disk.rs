@@ -48,11 +48,13 @@ impl Disk {
 
     /// Warns if little space is free, or if the logs will use up the free space within a day.
     fn space_warning(&self) -> Option<Warning> {
-        let (percent, mut detail) = (self.free_percent(), self.free_space());
+        let percent = self.free_percent();
+        let mut detail = self.free_space();
         match self.growth_bytes_per_day.filter(|growth| *growth > self.usable_bytes) {
             Some(growth) => {
                 let hours = (u128::from(self.usable_bytes) * 24).div_ceil(growth.into()).max(1);
-                let (hours, hourly) = (counted(hours as usize, "hour"), size(growth / 24));
+                let hours = counted(hours as usize, "hour");
+                let hourly = size(growth / 24);
                 detail += &format!(
                     " and the logs grow by {hourly} per hour: the disk will be full within {hours}"
                 );
@@ -75,7 +77,8 @@ impl Disk {
 
     /// Describes the free space.
     pub fn free_space(&self) -> String {
-        let (usable, total) = (size(self.usable_bytes), size(self.total_bytes));
+        let usable = size(self.usable_bytes);
+        let total = size(self.total_bytes);
         format!("{usable} of {total} is free ({} %)", self.free_percent())
     }
 
@@ -90,7 +93,9 @@ mod tests {
     use super::*;
 
     fn warning(usable_bytes: u64, growth_bytes_per_day: Option<u64>) -> Option<Warning> {
-        let (broker, path, total_bytes) = (NodeId(1), "/data".into(), 1000 << 30);
+        let broker = NodeId(1);
+        let path = "/data".into();
+        let total_bytes = 1000 << 30;
         Disk {
             broker,
             path,

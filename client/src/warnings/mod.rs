@@ -84,7 +84,9 @@ impl Warning {
         detail: impl Into<String>,
         advice: impl Into<String>,
     ) -> Self {
-        let (subject, detail, advice) = (subject.into(), detail.into(), advice.into());
+        let subject = subject.into();
+        let detail = detail.into();
+        let advice = advice.into();
         Self { subject, detail, advice, is_critical: false }
     }
 

@@ -375,7 +375,8 @@ impl Read for SnappyReader<'_> {
         }
         let ready = self.block.get(self.read..).unwrap_or_default();
         let len = ready.len().min(out.len());
-        let (from, to) = (ready.get(..len), out.get_mut(..len));
+        let from = ready.get(..len);
+        let to = out.get_mut(..len);
         if let (Some(from), Some(to)) = (from, to) {
             to.copy_from_slice(from);
         }

@@ -89,7 +89,8 @@ fn rebuild(
             );
             return Err(rejected(ErrorCode::MessageTooLarge, why));
         }
-        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        let key = record.key.as_deref();
+        let value = record.value.as_deref();
         builder.append(record.timestamp, key, value, &record.headers);
     }
     builder.build(Offset::ZERO).map_err(|error| invalid(error.to_string()))

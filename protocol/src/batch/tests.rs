@@ -33,7 +33,8 @@ fn sample() -> impl Strategy<Value = Sample> {
 fn build(samples: &[Sample], options: BatchOptions, base: Offset) -> RecordBatch {
     let mut builder = BatchBuilder::new(options);
     for sample in samples {
-        let (key, value) = (sample.key.as_deref(), sample.value.as_deref());
+        let key = sample.key.as_deref();
+        let value = sample.value.as_deref();
         builder.append(sample.timestamp, key, value, &sample.headers);
     }
     builder.build(base).expect("the samples are small")

@@ -61,11 +61,13 @@ impl RecordBatch {
         wanted: Option<&[u8]>,
         mut visit: impl FnMut(Preview<'_>),
     ) -> Result<(), BatchError> {
-        let (stored, batch) = (self.bytes().get(HEADER_LEN..).unwrap_or_default(), self.header());
+        let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
+        let batch = self.header();
         let mut input = Unpacked::new(batch.compression(), stored, Self::UNPACKED_LEN_MAX)?;
         let [mut key, mut name, mut header] = [const { Vec::new() }; 3];
         for at in 0..batch.record_count {
-            let (mut key_len, mut has_header) = (None, false);
+            let mut key_len = None;
+            let mut has_header = false;
             let read = |field, body: &mut Body<'_, _>| match field {
                 Field::Key => body
                     .read_nullable(&mut key)
@@ -149,7 +151,8 @@ fn skip_plain(bytes: &[u8], at: i32) -> Option<(Step, &[u8])> {
     let (value, next) = varint::read_short_at(fields, next + key / 2)?;
     let has_key = key != 1;
     let signs = len | timestamp | offset | value | if has_key { key } else { 0 };
-    let (timestamp_delta, offset_delta) = ((timestamp / 2) as i64, (offset / 2) as i32);
+    let timestamp_delta = (timestamp / 2) as i64;
+    let offset_delta = (offset / 2) as i32;
     (signs % 2 == 0 && next + value / 2 == fields.len())
         .then_some((Step { at, timestamp_delta, offset_delta, has_key, unpacked_len: 0 }, rest))
 }
@@ -346,7 +349,8 @@ impl<'a> Unpacked<'a> {
         };
         self.piece.truncate(len);
         self.read = 0;
-        let (codec, limit) = (self.codec, self.limit);
+        let codec = self.codec;
+        let limit = self.limit;
         let too_large = Stop::Compression(CompressionError::TooLarge { codec, limit });
         self.left = self.left.checked_sub(len).ok_or(too_large)?;
         Ok(len > 0)

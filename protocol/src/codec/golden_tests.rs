@@ -30,7 +30,9 @@ impl Golden {
         let mut words = line.split(' ');
         let mut next = || words.next().expect("four words per line");
         let is_request = next() == "request";
-        let (api, version, hex) = (next(), next().parse().expect("a number"), next());
+        let api = next();
+        let version = next().parse().expect("a number");
+        let hex = next();
         let digit = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex");
         let frame = (0..hex.len()).step_by(2).map(digit).collect();
         Self { is_request, api, version, frame }

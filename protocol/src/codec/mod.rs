@@ -233,7 +233,8 @@ impl<B: ApiBody> Checked<'_, B> {
 
     /// Decodes the body and removes it from the front of the bytes.
     pub fn decode(self) -> Result<B, DecodeError> {
-        let (key, version) = (B::KEY, self.version);
+        let key = B::KEY;
+        let version = self.version;
         B::read(self.body, version).map_err(|problem| DecodeError::Malformed {
             key,
             version,

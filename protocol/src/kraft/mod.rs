@@ -106,7 +106,8 @@ impl MetadataRecord {
         if frame != u32::from(FRAME_VERSION) {
             return Err(RecordError::Frame(frame));
         }
-        let (kind, version) = (number()?, number()?);
+        let kind = number()?;
+        let version = number()?;
         let body = value.slice(value.len() - rest.len()..);
         Ok((Self::decode_body(kind, version, body)?, version as i16))
     }

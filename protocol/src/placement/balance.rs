@@ -66,14 +66,16 @@ impl Planner {
     pub fn balance(&mut self) -> Imbalance {
         let before = self.loads();
         self.balance_layout();
-        let (is_significant, before) = (self.is_significant(&before), self.loads());
+        let is_significant = self.is_significant(&before);
+        let before = self.loads();
         // An exchange harms no other goal, but may open up a move that improves one.
         let kinds = [MoveKind::Leaders, MoveKind::Replicas, MoveKind::WarmLeaders];
         while kinds.into_iter().any(|kind| self.level_traffic(kind)) {
             while self.level_traffic(MoveKind::Leaders) {}
             self.balance_layout();
         }
-        let (margin, mut after) = (2 * self.traffic_share().1, self.loads());
+        let margin = 2 * self.traffic_share().1;
+        let mut after = self.loads();
         after.retain(|id, load| load.traffic + margin < before[id].traffic);
         Imbalance { is_significant, overloaded: after.into_keys().collect() }
     }
@@ -183,7 +185,8 @@ impl Planner {
     /// Moves at most one replica of each partition. Starts with the largest partitions to balance bytes, and with the smallest to balance
     /// replica counts.
     fn level(&mut self, goal: Goal, pass: Pass) -> bool {
-        let (count, mut has_changed) = (self.partitions.len(), false);
+        let count = self.partitions.len();
+        let mut has_changed = false;
         for number in 0..count {
             let index = if goal == Goal::Bytes { number } else { count - 1 - number };
             if let Some((from, to)) = self.best_move(index, goal, pass) {
@@ -196,10 +199,11 @@ impl Planner {
 
     fn best_move(&self, index: usize, goal: Goal, pass: Pass) -> Option<(usize, usize)> {
         let partition = &self.partitions[index];
-        let (band, bytes_band) = (self.band(goal, partition), self.band(Goal::Bytes, partition));
+        let band = self.band(goal, partition);
+        let bytes_band = self.band(Goal::Bytes, partition);
         let helps = |from: &Node, to: &Node| {
-            let ((high, amount), (low, _)) =
-                (goal.measure(from, partition), goal.measure(to, partition));
+            let (high, amount) = goal.measure(from, partition);
+            let (low, _) = goal.measure(to, partition);
             let is_direct = high - amount >= *band.start() && low + amount <= *band.end();
             let keeps_spread =
                 from.topics[partition.topic].replicas > to.topics[partition.topic].replicas;
@@ -247,7 +251,8 @@ impl Planner {
 
     fn swap_between(&mut self, from: usize, to: usize, band: &RangeInclusive<u64>) -> bool {
         let gap = |planner: &Self| {
-            let (high, low) = (planner.nodes[from].weight, planner.nodes[to].weight);
+            let high = planner.nodes[from].weight;
+            let low = planner.nodes[to].weight;
             is_uneven(high, low, band).then(|| high - low)
         };
         if gap(self).is_none() {
@@ -264,7 +269,8 @@ impl Planner {
                 break;
             };
             // Both replicas are copied, which is only worthwhile if their sizes differ by at least a fifth.
-            let (least, most) = (weight.saturating_sub(gap / 2), weight - weight.div_ceil(5));
+            let least = weight.saturating_sub(gap / 2);
+            let most = weight - weight.div_ceil(5);
             if *weight == 0 || least > most || !self.may_move(index, from, to) {
                 continue;
             }

@@ -127,7 +127,8 @@ fn levels(disks: &[Disk]) -> Vec<Level> {
 fn target(levels: &[Level], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
     let with_headroom = levels.iter().enumerate().filter(|(_, level)| level.headroom >= bytes);
     let (to, low) = with_headroom.min_by_key(|(_, level)| level.excess)?;
-    let (high, bytes) = (&levels[from], i128::from(bytes));
+    let high = &levels[from];
+    let bytes = i128::from(bytes);
     let is_needed = high.excess > high.tolerance || low.excess < -low.tolerance;
     // Moving a replica that is almost as large as the gap would only reverse the imbalance.
     let narrows = bytes > 0 && bytes + bytes / 4 < high.excess - low.excess;

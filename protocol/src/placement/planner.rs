@@ -220,8 +220,8 @@ impl Planner {
 
     /// Returns whether a broker is open and has room for a partition.
     pub(super) fn fits(&self, index: usize, node: usize) -> bool {
-        let (Node { broker, incoming, .. }, before) =
-            (&self.nodes[node], &self.partitions[index].before);
+        let Node { broker, incoming, .. } = &self.nodes[node];
+        let before = &self.partitions[index].before;
         let has_room = broker.headroom.is_none_or(|headroom| incoming + before.bytes <= headroom);
         broker.state == State::Open && (has_room || before.replicas.contains(&broker.id))
     }

@@ -102,7 +102,8 @@ impl Planner {
         to: usize,
         bounds: &Bounds,
     ) -> Option<(usize, Option<usize>)> {
-        let (busy, quiet) = (&self.nodes[from], &self.nodes[to]);
+        let busy = &self.nodes[from];
+        let quiet = &self.nodes[to];
         if !super::balance::is_uneven(busy.load.traffic, quiet.load.traffic, &bounds.traffic) {
             return None;
         }
@@ -150,12 +151,14 @@ impl Planner {
 
     /// Returns the roles that one broker can hand to another with this kind of move.
     fn handovers(&self, from: usize, to: usize, kind: MoveKind) -> impl Iterator<Item = Handover> {
-        let (giver, taker) = (&self.nodes[from], &self.nodes[to]);
+        let giver = &self.nodes[from];
+        let taker = &self.nodes[to];
         let may_lead = matches!(taker.broker.state, State::Open | State::Cordoned);
         self.partitions.iter().enumerate().filter_map(move |(index, partition)| {
             let Planned { before, topic, weight, replicas } = partition;
             let position = replicas.iter().position(|node| *node == from)?;
-            let (traffic, leaders) = (partition.traffic(position), u64::from(position == 0));
+            let traffic = partition.traffic(position);
+            let leaders = u64::from(position == 0);
             let (load, copied) = match kind {
                 MoveKind::Leaders | MoveKind::WarmLeaders
                     if position == 0

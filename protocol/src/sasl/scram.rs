@@ -266,7 +266,8 @@ mod tests {
     /// The example in RFC 7677, section 3.
     #[test]
     fn the_example_of_rfc_7677_is_reproduced() {
-        let (nonce, user) = ("rOprNGfwEbeRWgbNEkqO".to_owned(), user("user", "pencil"));
+        let nonce = "rOprNGfwEbeRWgbNEkqO".to_owned();
+        let user = user("user", "pencil");
         let mut client = Client::new(ScramHash::Sha256, &user, nonce);
         assert_eq!(client.first(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
         let challenge = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";

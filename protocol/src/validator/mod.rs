@@ -249,7 +249,8 @@ impl Walk<'_> {
                 [1] => {}
                 [0xff] => return Ok(()),
                 [other] => {
-                    let (declared, left) = (i64::from(other), self.rest.len());
+                    let declared = i64::from(other);
+                    let left = self.rest.len();
                     return Err(ValidationProblem::Length { declared, left });
                 }
             }

@@ -53,7 +53,8 @@ impl<'a> Handshake<'a> {
     pub fn decode_request(frame: &'a [u8]) -> Result<Self, Malformed> {
         let mut reader = Reader(frame);
         let (0, _last_zxid) = (reader.int()?, reader.long()?) else { return Err(Malformed) };
-        let (timeout_ms, session) = (reader.int()?, reader.long()?);
+        let timeout_ms = reader.int()?;
+        let session = reader.long()?;
         let password = reader.buffer()?.unwrap_or_default();
         Ok(Self { timeout_ms, session, password, has_read_only: !reader.0.is_empty() })
     }
@@ -108,7 +109,8 @@ impl<'a> Request<'a> {
     /// Decodes a frame without its length. Returns the request's id too.
     pub fn decode(frame: &'a [u8]) -> Result<(i32, Self), Malformed> {
         let mut from = Reader(frame);
-        let (xid, code) = (from.int()?, from.int()?);
+        let xid = from.int()?;
+        let code = from.int()?;
         let request = match code {
             op::CREATE | op::CREATE_2 | op::CREATE_CONTAINER => Self::create(code, &mut from)?,
             op::DELETE => Self::Delete { path: from.string()?, version: from.int()? },
@@ -138,7 +140,8 @@ impl<'a> Request<'a> {
     }
 
     fn create(code: i32, from: &mut Reader<'a>) -> Result<Self, Malformed> {
-        let (path, data) = (from.string()?, from.buffer()?);
+        let path = from.string()?;
+        let data = from.buffer()?;
         let mut is_open = false;
         for _ in 0..from.int()? {
             is_open |= (from.int()?, from.string()?, from.string()?) == OPEN_ACL;

@@ -141,7 +141,8 @@ mod tests {
         fn it_behaves_like_a_map_of_whole_keys(
             keys in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..3), 0..300)
         ) {
-            let (mut map, mut model) = (OffsetMap::new(keys.len(), usize::MAX), BTreeMap::new());
+            let mut map = OffsetMap::new(keys.len(), usize::MAX);
+            let mut model = BTreeMap::new();
             for (offset, key) in (0..).map(Offset).zip(&keys) {
                 prop_assert_eq!(map.put(key, offset), Ok(()));
                 model.insert(key.clone(), offset);

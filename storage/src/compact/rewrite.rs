@@ -190,7 +190,8 @@ impl<'a> CompactionPass<'a> {
                 && transactions.is_aborted(header.producer_id, header.last_offset());
             if header.is_control() {
                 if let Some(marker) = EndTransactionMarker::of_batch(&batch)? {
-                    let (id, at) = (header.producer_id, header.base_offset);
+                    let id = header.producer_id;
+                    let at = header.base_offset;
                     let _ = transactions.end(id, marker.outcome, at);
                 }
             } else if !aborted && !is_read {
@@ -255,7 +256,8 @@ impl Rewriter<'_> {
     }
 
     fn write_group(&mut self, segments: &[Segment]) -> Result<Step, CompactError> {
-        let (disk, dir) = (self.round.disk, self.round.dir);
+        let disk = self.round.disk;
+        let dir = self.round.dir;
         let first = segments.first().expect("a group is not empty");
         let end = segments.last().expect("a group is not empty").end;
         let path = cleaned_path(dir, first.base);

@@ -72,7 +72,9 @@ impl World {
         disk.create_dir(dir()).expect("room");
         disk.sync_dir(Path::new("/data")).expect("no fault");
         disk.sync_dir(Path::new("/")).expect("no fault");
-        let (segments, producers, aborted) = (Vec::new(), Producers::new(Offset::ZERO), Vec::new());
+        let segments = Vec::new();
+        let producers = Producers::new(Offset::ZERO);
+        let aborted = Vec::new();
         let mut world = Self { disk, segments, producers, aborted, end: Offset::ZERO };
         let mut content = Vec::new();
         for piece in pieces {
@@ -385,9 +387,11 @@ fn open_transactions_and_records_beyond_the_map_are_not_compacted() {
 #[test]
 fn a_small_map_needs_more_rounds_for_the_same_result() {
     let pieces: Vec<_> = (0..40u8).map(|n| keys(&[(n % 20, true), (n % 7, true)])).collect();
-    let (mut small, mut ample) = (World::new(&pieces), World::new(&pieces));
+    let mut small = World::new(&pieces);
+    let mut ample = World::new(&pieces);
     ample.round(Offset(0), NOW, AMPLE).expect("no fault");
-    let (mut from, mut rounds) = (Offset(0), 0);
+    let mut from = Offset(0);
+    let mut rounds = 0;
     while from < small.end {
         from = small.round(from, NOW, 6 * OffsetMap::SLOT_LEN).expect("no fault");
         rounds += 1;
@@ -530,7 +534,8 @@ proptest! {
         let original = world.committed();
         let is_put = |(_, record): &(&Vec<u8>, &Record)| record.value.is_some();
         let expected = latest(&original);
-        let (mut from, mut now) = (Offset(0), NOW);
+        let mut from = Offset(0);
+        let mut now = NOW;
         for wait in waits {
             from = world.round(from, now, map_slots * OffsetMap::SLOT_LEN).expect("no fault");
             now = TimestampMs(now.get() + wait);

@@ -274,7 +274,8 @@ mod tests {
         let second = fixture.content().len();
         fixture.set(1, Some(9)).expect("no fault");
         fixture.set(2, Some(9)).expect("no fault");
-        let (content, dir) = (fixture.content(), &fixture.dir);
+        let content = fixture.content();
+        let dir = &fixture.dir;
         let store = |content: &[u8]| {
             replace(dir.disk(), dir.path(), CHECKPOINT.file_name(), content).expect("no fault");
             dir.read(CHECKPOINT)

@@ -70,7 +70,8 @@ mod tests {
 
     #[test]
     fn a_marker_is_valid_once_and_has_kafkas_format() {
-        let (disk, dir) = (MemDisk::new(), Path::new("/data"));
+        let disk = MemDisk::new();
+        let dir = Path::new("/data");
         disk.create_dir(dir).expect("room");
         assert_eq!(
             LastShutdown::consume(&disk.any(), dir).expect("no fault"),

@@ -72,7 +72,8 @@ impl Folder {
     pub(super) fn as_future(&self) -> Option<(TopicPartition, Uuid)> {
         let Self::Future(name) = self else { return None };
         let (partition, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
-        let (partition, unique) = (parse_partition(partition)?, Uuid::try_parse(unique).ok()?);
+        let partition = parse_partition(partition)?;
+        let unique = Uuid::try_parse(unique).ok()?;
         (Self::future(&partition, unique).as_ref() == Some(self)).then_some((partition, unique))
     }
 

@@ -152,7 +152,8 @@ impl Identity {
     pub(super) fn join(&self, expected: &ClusterId) -> Result<Self, IdentityError> {
         match &self.cluster_id {
             Some(found) if found != expected => {
-                let (expected, found) = (expected.clone(), found.clone());
+                let expected = expected.clone();
+                let found = found.clone();
                 Err(IdentityError::Cluster { expected, found })
             }
             _ => Ok(Self { cluster_id: Some(expected.clone()), ..self.clone() }),

@@ -65,7 +65,8 @@ pub fn pending_release(disk: &AnyDisk, home: &Path) -> io::Result<Option<String>
 /// An I/O error. The call can be repeated.
 pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str) -> io::Result<()> {
     let dir = home.join(METADATA_DIR);
-    let (ours, pending) = (dir.join(OUR_LOG), format!("{name}{RELEASE_SUFFIX}"));
+    let ours = dir.join(OUR_LOG);
+    let pending = format!("{name}{RELEASE_SUFFIX}");
     // The names of the snapshot and of its segment begin with the same offset.
     let segment = name.split_once('-').map(|(offset, _)| format!("{offset}.log"));
     disk.create_dir(&ours)?;
@@ -92,7 +93,8 @@ pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str)
 /// # Errors
 /// An I/O error. The call can be repeated.
 pub fn undo_adoption(disk: &AnyDisk, home: &Path, dirs: &[PathBuf]) -> io::Result<()> {
-    let (dir, kept) = (home.join(METADATA_DIR), home.join(KEPT_METADATA_DIR));
+    let dir = home.join(METADATA_DIR);
+    let kept = home.join(KEPT_METADATA_DIR);
     // Nothing is removed unless there is a log to put back.
     disk.list(&kept)?;
     remove_own_files(disk, dirs)?;

@@ -83,7 +83,8 @@ impl LockedDir {
         }
         let identity = Identity::fresh(owner);
         replace(disk, &path, identity::FILE_NAME, identity.to_text().as_bytes())?;
-        let (last_shutdown, health) = (LastShutdown::Unclean, Health::default());
+        let last_shutdown = LastShutdown::Unclean;
+        let health = Health::default();
         Ok(LogDir { disk: disk.clone(), path, identity, last_shutdown, health, _lock: lock })
     }
 }

@@ -147,7 +147,8 @@ fn missing(
     has_metadata: bool,
     is_lost: impl Fn(&DirectoryId) -> bool,
 ) -> Result<Vec<SiblingsError>, SiblingsError> {
-    let (present, mut missing) = (present(dirs), Vec::new());
+    let present = present(dirs);
+    let mut missing = Vec::new();
     for dir in dirs {
         let text = read(dir)?;
         let lines = || text.lines().filter_map(|line| line.split_once(' '));

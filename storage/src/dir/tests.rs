@@ -100,7 +100,8 @@ fn locks_of_java_programs_and_of_sapwood_exclude_each_other() {
 fn tree(dir: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(dir).expect("the folder").flatten() {
-        let (path, info) = (entry.path(), entry.metadata().expect("it exists"));
+        let path = entry.path();
+        let info = entry.metadata().expect("it exists");
         let content = if info.is_dir() { Vec::new() } else { std::fs::read(&path).expect("reads") };
         found.insert(path.clone(), (info.modified().expect("a time"), content));
         if info.is_dir() {
@@ -233,7 +234,8 @@ fn a_dir_does_not_open_if_its_clean_shutdown_marker_cannot_be_removed() {
 fn partitions_are_found_retired_and_removed() {
     let disk = MemDisk::new();
     let dir = open(&disk, &owner(1)).expect("formats");
-    let (kept, gone) = (partition("kept", 0), partition("gone", 3));
+    let kept = partition("kept", 0);
+    let gone = partition("gone", 3);
     for partition in [&kept, &gone] {
         let path = dir.create_partition(partition).expect("room");
         replace(&disk.any(), &path, "content", b"x").expect("room");
@@ -286,7 +288,8 @@ fn startup_is_refused_if_the_metadata_log_has_gone_missing() {
 #[test]
 fn a_start_without_one_of_the_dirs_is_refused_until_its_loss_is_accepted() {
     let disk = MemDisk::new();
-    let (a, b) = (open_at(&disk, "/a", 1), open_at(&disk, "/b", 2));
+    let a = open_at(&disk, "/a", 1);
+    let b = open_at(&disk, "/b", 2);
     start(&[&a, &b], false).expect("a first start");
     start(&[&b, &a], true).expect("in another order");
     let c = open_at(&disk, "/c", 3);
@@ -375,7 +378,8 @@ fn a_dir_last_used_by_kafka_is_current() {
 #[test]
 fn a_dir_is_behind_its_sibling_only_if_it_was_restored() {
     let disk = MemDisk::new();
-    let (a, b) = (open_at(&disk, "/a", 1), open_at(&disk, "/b", 2));
+    let a = open_at(&disk, "/a", 1);
+    let b = open_at(&disk, "/b", 2);
     let of_b = |by: &LogDir| by.generations().expect("the disk works").of(&b);
     let known = b.next_generation(Generations::default()).expect("the disk works");
     let snapshot = disk.copy(Path::new("/b"));

@@ -154,7 +154,8 @@ mod tests {
             Arc::new(MemDisk::new().any().open(Path::new("a"), OpenMode::Create).expect("room"));
         let mut backlog = Backlog::<()>::new();
         for log in (0..2000).map(LogId) {
-            let (topic, at) = (TopicId::ZERO, Offset::ZERO);
+            let topic = TopicId::ZERO;
+            let at = Offset::ZERO;
             let extent = Extent { log, topic, segment: at, end: at, position: 0, len: 1 };
             backlog.add(&(), &JournalTask { extent, segment: segment.clone() }, 0, usize::MAX);
         }

@@ -112,14 +112,16 @@ pub fn blocks(file: &[u8], salt: u64) -> impl Iterator<Item = Block> {
 
 fn parse(file: &[u8], start: usize, salt: u64) -> Option<Block> {
     let mut fields = file.get(start..start + HEADER_LEN)?;
-    let (crc, found_salt) = (fields.get_u32(), fields.get_u64());
+    let crc = fields.get_u32();
+    let found_salt = fields.get_u64();
     let end = start + fields.get_u32() as usize;
     if found_salt != salt || crc32c(file.get(start + CRC_LEN..end)?) != crc {
         return None;
     }
     let header =
         Header { sequence: fields.get_u64(), tail: fields.get_u64(), files: fields.get_u32() };
-    let (mut entries, mut at) = (Vec::new(), start + HEADER_LEN);
+    let mut entries = Vec::new();
+    let mut at = start + HEADER_LEN;
     while at < end {
         let mut fields = file.get(at..at + ENTRY_HEADER_LEN)?;
         let extent = Extent {

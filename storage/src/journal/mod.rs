@@ -260,7 +260,8 @@ impl<T: Clone> Journal<T> {
         let Some(writer) = &mut *lock(&self.writer) else { return Ok(()) };
         let mut backlog = lock(&self.backlog);
         backlog.release();
-        let (tail, is_quiet) = (backlog.tail, backlog.recent_bytes() == 0);
+        let tail = backlog.tail;
+        let is_quiet = backlog.recent_bytes() == 0;
         drop(backlog);
         if !is_quiet || writer.is_sealed_at(tail) {
             return Ok(());

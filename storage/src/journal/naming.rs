@@ -31,7 +31,8 @@ pub(super) fn detach(dir: &LogDir) -> io::Result<()> {
 /// A journal that has lost its name is refused, because ignoring it would lose records. But a clean shutdown needs no journal: one that
 /// remains is left over from an earlier copy of the dir.
 pub(super) fn salt(dir: &LogDir) -> Result<Option<u64>, OpenError> {
-    let (path, named) = (dir.path(), dir.identity().journal_salt);
+    let path = dir.path();
+    let named = dir.identity().journal_salt;
     let unreadable = |error| OpenError::Io { path: path.into(), doing: "read its journal", error };
     let marked = marked_salts(dir).map_err(unreadable)?;
     if let Some(&salt) = marked.first()

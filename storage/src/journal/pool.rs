@@ -51,7 +51,8 @@ impl Pool {
 
     /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This blocks.
     pub(super) fn open(&self, dir: &LogDir, number: u32) -> io::Result<AnyFile> {
-        let (disk, path) = (dir.disk(), dir.path().join(DIR_NAME));
+        let disk = dir.disk();
+        let path = dir.path().join(DIR_NAME);
         let file = path.join(file_name(number));
         if let Some(opened) = if_exists(disk.open(&file, OpenMode::Write))? {
             return Ok(opened);
@@ -62,7 +63,9 @@ impl Pool {
     }
 
     fn add_file(&self, dir: &LogDir) -> io::Result<bool> {
-        let (disk, path, number) = (dir.disk(), dir.path().join(DIR_NAME), self.files());
+        let disk = dir.disk();
+        let path = dir.path().join(DIR_NAME);
+        let number = self.files();
         let room = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR / self.limits.file_bytes as u64;
         let capacity = room.clamp(number.into(), self.limits.files_max.into()) as u32;
         self.capacity.store(capacity, Ordering::Relaxed);

@@ -57,7 +57,9 @@ impl Replay {
         salt: u64,
         file_bytes: usize,
     ) -> io::Result<Self> {
-        let (mut found, mut whole, mut buffer) = (BTreeMap::new(), Vec::new(), vec![0; file_bytes]);
+        let mut found = BTreeMap::new();
+        let mut whole = Vec::new();
+        let mut buffer = vec![0; file_bytes];
         for entry in if_exists(disk.list(&path))?.unwrap_or_default() {
             let Ok(file) = entry.name.parse::<u32>() else { continue };
             let name = path.join(entry.name);

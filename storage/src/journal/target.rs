@@ -91,7 +91,8 @@ impl Target {
 
     /// Returns the start of a batch shortly before `position`, if the index knows one, or else 0.
     fn indexed_before(&self, position: u64) -> io::Result<u64> {
-        let (segment, is_before) = (&self.segment, |it: &OffsetEntry| it.position < position);
+        let segment = &self.segment;
+        let is_before = |it: &OffsetEntry| it.position < position;
         let path = segment.path(FileKind::OffsetIndex);
         let entries = read_entries(segment.disk(), &path, segment.base(), usize::MAX, is_before)?;
         let Some(&last) = entries.last() else { return Ok(0) };
@@ -101,7 +102,8 @@ impl Target {
 
     /// Returns whether the segment has an intact batch in the place of one of these, and differs from it by more than zeros.
     fn has_other_batch(&self, position: u64, bytes: &Bytes) -> io::Result<bool> {
-        let (mut found, mut start) = (vec![0; bytes.len()], 0);
+        let mut found = vec![0; bytes.len()];
+        let mut start = 0;
         self.file.read_at(&mut found, position)?;
         for batch in batches(bytes.clone()).map_while(Result::ok) {
             let mut pairs = found[start..].iter().zip(batch.bytes());

@@ -105,7 +105,8 @@ impl Writer {
 
     /// Writes and syncs the block. Returns its size.
     pub(super) fn write(&mut self, pool: &Pool, tail: Option<u64>) -> io::Result<usize> {
-        let (sequence, files) = (self.sequence, pool.files());
+        let sequence = self.sequence;
+        let files = pool.files();
         let header = Header { sequence, tail: tail.unwrap_or(sequence), files };
         self.is_sealed = self.block.len() == HEADER_LEN;
         let bytes = self.block.finish(self.salt, header);

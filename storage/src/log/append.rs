@@ -144,13 +144,15 @@ impl Log {
     ) -> Result<FollowerAppended, AppendError> {
         self.refuse_if_failed()?;
         let mut stamped = Vec::new();
-        let (mut end, mut latest) = (self.offsets.end, self.latest_epoch());
+        let mut end = self.offsets.end;
+        let mut latest = self.latest_epoch();
         let mut originals = Vec::new();
         for batch in batches(records) {
             let batch = batch?;
             batch.verify_crc()?;
             let header = *batch.header();
-            let (found, epoch) = (header.base_offset, header.partition_leader_epoch);
+            let found = header.base_offset;
+            let epoch = header.partition_leader_epoch;
             let is_first = || stamped.is_empty() && self.size_bytes() == 0;
             let follows = found >= end || (is_first() && header.next_offset() > end);
             if !follows || epoch < latest {
@@ -219,7 +221,8 @@ impl Log {
         if let Some(size) = sizes().find(|size| *size > max as usize) {
             return Err(AppendError::MessageTooLarge { size, max });
         }
-        let (size, max) = (sizes().sum::<usize>() as u64, self.config.limits().segment_bytes);
+        let size = sizes().sum::<usize>() as u64;
+        let max = self.config.limits().segment_bytes;
         match size > max {
             true => Err(AppendError::RecordListTooLarge { size, max }),
             false => Ok(()),

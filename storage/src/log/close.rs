@@ -63,7 +63,8 @@ impl Log {
 
     /// Removes the log and its directory. This blocks.
     pub fn remove(self) -> io::Result<()> {
-        let (disk, dir) = (self.disk().clone(), self.dir.clone());
+        let disk = self.disk().clone();
+        let dir = self.dir.clone();
         drop(self);
         for entry in disk.list(&dir)? {
             disk.remove_file(&dir.join(entry.name))?;

@@ -145,7 +145,8 @@ impl Compaction {
         pace: ThrottleFn<'_>,
         mut swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
-        let (segments, aborted) = (self.facts(false)?, self.aborted()?);
+        let segments = self.facts(false)?;
+        let aborted = self.aborted()?;
         let round = CompactionPass {
             disk: &self.disk,
             dir: &self.dir,
@@ -175,7 +176,9 @@ impl Compaction {
             let timestamps =
                 if with_timestamps { Self::timestamps(source)? } else { Default::default() };
             let (first_timestamp, largest_timestamp) = timestamps;
-            let (base, end, bytes) = (source.segment.base(), source.end, source.size);
+            let base = source.segment.base();
+            let end = source.end;
+            let bytes = source.size;
             Ok(Facts { base, end, bytes, first_timestamp, largest_timestamp })
         };
         self.sealed.iter().map(facts).collect()

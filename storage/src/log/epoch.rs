@@ -318,7 +318,9 @@ mod tests {
         fn the_cache_agrees_with_the_records(
             steps in prop::collection::vec(step(), 1..40)
         ) {
-            let (mut cache, mut model, mut epoch) = (EpochCache::default(), Model::default(), 0);
+            let mut cache = EpochCache::default();
+            let mut model = Model::default();
+            let mut epoch = 0;
             for step in steps {
                 match step {
                     Step::Append { epochs_on, records } => {

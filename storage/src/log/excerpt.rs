@@ -29,7 +29,8 @@ impl Log {
     /// Returns the segments from the one that holds `from` to the log end offset. It reads no file, and leaves a cold log cold.
     pub fn excerpt(&self, from: Offset) -> Excerpt {
         let active = self.active.view(self.offsets.end, from);
-        let (mut end, interval) = (active.segment.base(), active.interval);
+        let mut end = active.segment.base();
+        let interval = active.interval;
         let mut views = vec![active];
         for Sealed { segment, size } in self.sealed.iter().rev() {
             if end <= from {

@@ -20,7 +20,8 @@ const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 /// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number of segments that have lost theirs.
 /// This blocks.
 pub fn remove_incomplete_indexes(disk: &AnyDisk, dir: &Path) -> io::Result<usize> {
-    let (files, mut removed) = (OpenFiles::new(disk.clone(), Budget::default()), 0);
+    let files = OpenFiles::new(disk.clone(), Budget::default());
+    let mut removed = 0;
     let entries = disk.list(dir)?;
     let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
     for name in names.filter(|it| (it.kind, it.state) == (FileKind::Log, FileState::Live)) {
@@ -51,7 +52,8 @@ fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
     let from = offsets.iter().rfind(|it| claimed.is_some_and(|time| it.last_offset <= time.offset));
     let size = segment.log().file()?.size()?;
     let mut walk = Walk::new(segment, from.map_or(0, |it| it.position), size, Access::Blocking);
-    let (mut largest, mut unseen) = (None, offsets.last());
+    let mut largest = None;
+    let mut unseen = offsets.last();
     while let Some(batch) = walk.next()? {
         largest = larger(largest, &batch);
         unseen = unseen.filter(|entry| entry.position != batch.position);
@@ -62,7 +64,8 @@ fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
 
 /// Returns the entries of an index, or `None` if its file has anything else. A missing file has no entries.
 fn all_entries<E: Entry>(segment: &Segment, kind: FileKind) -> io::Result<Option<Vec<E>>> {
-    let (disk, path) = (segment.disk(), segment.path(kind));
+    let disk = segment.disk();
+    let path = segment.path(kind);
     let len = if_exists(disk.info(&path))?.map_or(0, |info| info.len);
     let entries: Vec<E> = read_entries(disk, &path, segment.base(), usize::MAX, |_| true)?;
     Ok(((entries.len() * E::LEN) as u64 == len).then_some(entries))

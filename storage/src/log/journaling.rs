@@ -32,7 +32,8 @@ impl Log {
             return None;
         }
         let len = u32::try_from(self.active.size() - position).ok()?;
-        let (topic, position) = (self.journaling.topic, position.try_into().ok()?);
+        let topic = self.journaling.topic;
+        let position = position.try_into().ok()?;
         let extent = Extent { log, topic, segment, end, position, len };
         let segment = self.active.file().filter(|_| len <= limits.extent_bytes_max)?;
         Some(JournalTask { extent, segment })

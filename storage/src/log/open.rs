@@ -57,7 +57,9 @@ impl Log {
         config: LogConfig,
         opening: Opening,
     ) -> Result<(Self, Recovery), OpenError> {
-        let (dir, config, opening) = (&dir.into(), &config, &opening);
+        let dir = &dir.into();
+        let config = &config;
+        let opening = &opening;
         let replayed = Replayed::default();
         Loader { files, dir, config, opening, fresh: None, replayed, scans_all: false }.open()
     }
@@ -72,7 +74,9 @@ impl Log {
     ) -> Result<(Self, Recovery), OpenError> {
         let times = (!opening.clean_shutdown).then(|| times_after(files.disk(), dir, opening.now));
         let replayed = journal.replay(files, dir)?;
-        let (dir, config, opening) = (&dir.into(), &config, &opening);
+        let dir = &dir.into();
+        let config = &config;
+        let opening = &opening;
         let loader =
             Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false };
         loader.open().inspect(|(log, _)| log.keep_write_times(&times.unwrap_or_default()))
@@ -260,7 +264,8 @@ pub(super) fn find_end(
     let mut indexer = Indexer::new(u64::MAX);
     indexer.largest = last_time;
     let mut walk = Walk::new(segment, from, *len, Access::Blocking);
-    let (mut size, mut last) = (from, None);
+    let mut size = from;
+    let mut last = None;
     while let Some(batch) = walk.next()? {
         if let Some(entry) = entry.filter(|entry| entry.position == batch.position) {
             let same = entry.last_offset == batch.header.last_offset();

@@ -62,7 +62,8 @@ impl SharedSegment {
 
     /// Returns the offset of the first batch that begins at or after a position, or the segment's end. This blocks.
     pub fn offset_from(&self, position: u64) -> io::Result<Offset> {
-        let (view, access) = (&self.view, Access::Blocking);
+        let view = &self.view;
+        let access = Access::Blocking;
         let Some(first) = view.first_from(0, access, |_| true)? else { return Ok(view.end) };
         let near = view.cut(&first, position, access)?;
         let found = view.first_from(near, access, |batch| batch.position >= position)?;

@@ -139,7 +139,8 @@ impl Loader<'_> {
         epochs: &mut Epochs,
         report: &mut Recovery,
     ) -> Result<(WriterState, Offset), OpenError> {
-        let (mut epoch, mut removed_bytes) = (LeaderEpoch::NONE, 0);
+        let mut epoch = LeaderEpoch::NONE;
+        let mut removed_bytes = 0;
         loop {
             let next = segments.get(at + 1);
             let segment = segments.get(at).expect("the last one ends the loop");
@@ -195,8 +196,10 @@ impl Loader<'_> {
         report: &mut Recovery,
     ) -> Result<bool, OpenError> {
         let next_base = segments.get(at + 1).map(|next| next.segment.base());
-        let (found, from) = (segments.get_mut(at).expect("it was scanned"), rules.expected);
-        let (file, was_durable) = (found.segment.log().file()?, from < self.durable());
+        let found = segments.get_mut(at).expect("it was scanned");
+        let from = rules.expected;
+        let file = found.segment.log().file()?;
+        let was_durable = from < self.durable();
         let Some(damaged) = salvage::find_damage(&file, position, rules, was_durable)? else {
             return Ok(false);
         };
@@ -259,7 +262,9 @@ impl Loader<'_> {
         epochs.found.truncate_from_end(from.expected);
         let mut behind = from.expected;
         let mut scan = Scan::new(file, position, from)?;
-        let (mut first, mut gap, mut last_gap) = (None, None, None);
+        let mut first = None;
+        let mut gap = None;
+        let mut last_gap = None;
         while let Some(batch) = scan.next()? {
             first.get_or_insert(batch);
             gap = gap.or_else(|| self.gap(behind, batch.header.base_offset));
@@ -269,7 +274,9 @@ impl Loader<'_> {
             epochs.note(&batch, behind);
             behind = batch.header.next_offset();
         }
-        let (size, next, end) = (scan.position(), scan.rules(), scan.end());
+        let size = scan.position();
+        let next = scan.rules();
+        let end = scan.end();
         if position > 0 {
             first = Walk::new(segment, 0, size, Access::Blocking).next()?;
         }
@@ -292,7 +299,8 @@ impl Loader<'_> {
 impl Scanned {
     /// Returns whether `next` continues the log after this segment, whose file has `len` bytes.
     fn is_followed_by(&self, next: &FoundSegment, len: u64) -> bool {
-        let (base, expected) = (next.segment.base(), self.next.expected);
+        let base = next.segment.base();
+        let expected = self.next.expected;
         if self.end == End::Broken || base <= expected {
             return self.end == End::Clean && base == expected;
         }

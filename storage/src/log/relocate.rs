@@ -204,7 +204,8 @@ impl LogCopy {
 
     /// Extends the copy of a segment to `end` bytes. If `is_final` is set and the copy is now complete, also copies the other files.
     fn copy_segment(&mut self, view: &View, end: u64, is_final: bool) -> io::Result<()> {
-        let (segment, base) = (&view.segment, view.segment.base());
+        let segment = &view.segment;
+        let base = view.segment.base();
         let is_new = !self.segments.contains_key(&base);
         let copied = self.segments.entry(base).or_insert_with(|| CopiedSegment {
             original: Arc::downgrade(segment),

@@ -117,7 +117,8 @@ impl SegmentSnapshot {
         let file = self.view.segment.log().file()?;
         let is_in_use = !self.is_sealed || file.read_resident_at(&mut [0], 0)?.is_some();
         let batches = Batches::new(Arc::clone(&file), 0, self.view.size);
-        let (segment, next) = (self.clone(), self.base());
+        let segment = self.clone();
+        let next = self.base();
         Ok(Inspection { segment, file, batches, is_in_use, next, gap: None, indexed: Some(0) })
     }
 
@@ -286,7 +287,8 @@ impl SegmentRepair {
             let first =
                 if self.next == self.segment.start { self.segment.base() } else { self.next };
             if header.base_offset < first || header.next_offset() > end {
-                let (from, to) = (header.base_offset, header.last_offset());
+                let from = header.base_offset;
+                let to = header.last_offset();
                 return Err(SegmentRepairError::OtherBatches { from, to, wanted: self.next });
             }
             self.output.write(batch.bytes())?;
@@ -364,7 +366,8 @@ mod tests {
 
     #[test]
     fn a_damaged_segment_is_repaired_from_another_replica() {
-        let ((disk, mut log), (_, other)) = (written(), written());
+        let (disk, mut log) = written();
+        let (_, other) = written();
         let segments: Vec<_> = log.segment_snapshots().filter(SegmentSnapshot::is_sealed).collect();
         assert!(segments.len() > 2 && segments.iter().all(|segment| inspect(segment).is_ok()));
         let damaged = segments[1].clone();

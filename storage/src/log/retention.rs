@@ -59,7 +59,8 @@ impl Log {
             self.roll_if_there_is_room()?;
         }
         let mut paths = Vec::new();
-        let (mut segments, mut bytes) = (0, 0);
+        let mut segments = 0;
+        let mut bytes = 0;
         let mut space = 0;
         while self.segments().nth(1).is_some_and(|next| next.base_offset <= self.offsets.start) {
             let oldest = self.sealed.pop_front().expect("it has a successor");

@@ -139,7 +139,8 @@ impl Damaged {
 
 /// Writes ranges of a segment to another file, and syncs it.
 fn copy(segment: &Segment, ranges: &[Range<u64>], to: &Path) -> io::Result<()> {
-    let (source, target) = (segment.log().file()?, segment.disk().open(to, OpenMode::Create)?);
+    let source = segment.log().file()?;
+    let target = segment.disk().open(to, OpenMode::Create)?;
     let mut written = 0;
     for range in ranges {
         for start in range.clone().step_by(CHUNK as usize) {

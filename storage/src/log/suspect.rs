@@ -68,7 +68,8 @@ impl Log {
         let previous =
             self.epochs.starts().iter().nth_back(1).map_or(LeaderEpoch(0), |it| it.epoch);
         self.revoke_entries()?;
-        let (file, bytes) = (view.segment.log().file()?, previous.get().to_be_bytes());
+        let file = view.segment.log().file()?;
+        let bytes = previous.get().to_be_bytes();
         file.write_at(&[IoSlice::new(&bytes)], batch.position + at::LEADER_EPOCH as u64)?;
         file.sync()?;
         self.epochs.truncate_from_end(wrong.start_offset);

@@ -158,7 +158,8 @@ fn cut(bytes: &[u8]) -> Result<&[[u8; ROW_LEN]], CorruptSnapshot> {
     if version != VERSION {
         return Err(CorruptSnapshot::Version(version));
     }
-    let (stored, computed) = (u32::from_be_bytes(*crc), crc32c(guarded));
+    let stored = u32::from_be_bytes(*crc);
+    let computed = crc32c(guarded);
     if stored != computed {
         return Err(CorruptSnapshot::Crc { stored, computed });
     }

@@ -426,7 +426,8 @@ proptest! {
     fn no_batch_is_duplicated_and_the_state_survives_restarts(
         steps in prop::collection::vec(step(), 1..60)
     ) {
-        let (mut producers, mut model) = (Producers::new(Offset::ZERO), Model::default());
+        let mut producers = Producers::new(Offset::ZERO);
+        let mut model = Model::default();
         for step in steps {
             let end = model.end();
             let appended = match step {

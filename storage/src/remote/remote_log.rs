@@ -204,7 +204,8 @@ mod tests {
 
     #[test]
     fn only_a_later_generation_replaces_spans_and_never_those_of_a_history() {
-        let (first, second) = (1 << 32, 2 << 32);
+        let first = 1 << 32;
+        let second = 2 << 32;
         let mut log = RemoteLog::default();
         propose(&mut log, 5, (first, 5, 20));
         propose(&mut log, 5, (first + 1, 20, 30));

@@ -82,7 +82,9 @@ impl RemoteSegmentName {
             youngest,
             bytes,
         } = self.remote_segment;
-        let (prefix, first, youngest) = (Self::prefix(self.partition), first.get(), youngest.get());
+        let prefix = Self::prefix(self.partition);
+        let first = first.get();
+        let youngest = youngest.get();
         format!("{prefix}{first:020}_{end}_{epoch}_{number:016x}_{last_epoch}_{youngest}_{bytes}")
     }
 

@@ -42,7 +42,8 @@ pub enum RemoteSegmentError {
 
 /// Splits bytes into batches. These must be whole, and have valid checksums and ascending offsets.
 pub fn verified_batches(mut bytes: Bytes) -> Result<Vec<RecordBatch>, RemoteSegmentError> {
-    let (mut batches, mut end) = (Vec::new(), Offset::ZERO);
+    let mut batches = Vec::new();
+    let mut end = Offset::ZERO;
     while !bytes.is_empty() {
         let batch = RecordBatch::take(&mut bytes)?;
         batch.verify_crc()?;

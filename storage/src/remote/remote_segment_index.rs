@@ -178,7 +178,9 @@ impl Block {
 
 fn blocks_of(batches: &[RecordBatch]) -> Vec<Block> {
     let mut blocks = Vec::new();
-    let (mut start, mut end_position, mut largest) = (0, 0, TimestampMs::NONE);
+    let mut start = 0;
+    let mut end_position = 0;
+    let mut largest = TimestampMs::NONE;
     for (at, batch) in batches.iter().enumerate() {
         end_position += batch.size_in_bytes() as u64;
         largest = largest.max(batch.header().max_timestamp);

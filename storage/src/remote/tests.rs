@@ -148,7 +148,8 @@ fn damage_is_detected_and_a_forged_index_stays_within_its_remote_segment() {
 fn a_range_has_whole_batches_from_shortly_before_the_wanted_one() {
     // Compaction has removed the odd offsets.
     let batches = Vec::from_iter((0..40).map(|number| batch(100 + 2 * number, 9, 10_000)));
-    let (name, object) = (name_of(&batches), joined(&batches));
+    let name = name_of(&batches);
+    let object = joined(&batches);
     let index = RemoteSegmentIndex::build(&name, &batches, Vec::new());
     let read = |from, bytes| {
         let range = index.range(from, bytes);

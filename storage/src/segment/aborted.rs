@@ -176,7 +176,8 @@ impl Segment {
         let before = index.entries().iter().filter(|entry| entry.marker_offset < from);
         let bytes = AbortedTransaction::to_bytes(before.chain(found));
         *lock(&self.aborted) = Aborted { saved: Some(bytes.len() as u64), ..Aborted::default() };
-        let (checksum, old) = (TxnChecksum::read(self)?, old.unwrap_or_default());
+        let checksum = TxnChecksum::read(self)?;
+        let old = old.unwrap_or_default();
         // If the entries that stay may be damaged, the checksum must keep saying so.
         if !checksum.matches(&bytes) && (from <= self.base || checksum.matches(&old)) {
             self.remove_file(FileKind::TransactionChecksum)?;

@@ -82,7 +82,8 @@ impl Batches {
         reason = "with an iterator, callers may continue after an error"
     )]
     pub fn next(&mut self) -> io::Result<Option<Piece>> {
-        let (position, left) = (self.position, self.end - self.position);
+        let position = self.position;
+        let left = self.end - self.position;
         if left == 0 {
             return Ok(None);
         }

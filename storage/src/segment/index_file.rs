@@ -64,7 +64,8 @@ impl<E: Entry> IndexFile<E> {
         let last = lock(&self.last).clone().filter(|window| window.end() <= count);
         let mut window = last.map_or_else(|| read(count), Ok)?;
         // The bounds of the number of entries within the limit.
-        let (mut low, mut high) = (0, count);
+        let mut low = 0;
+        let mut high = count;
         let mut reads = 0;
         loop {
             let within = window.entries.partition_point(|entry| limit.admits(entry));
@@ -121,7 +122,8 @@ impl<E: Entry> Window<E> {
     /// Returns the number of the entry at the limit, if all keys were as far apart as these.
     fn estimate(&self, limit: Limit<E>) -> usize {
         let [first, .., last] = &self.entries[..] else { return self.start };
-        let (first, last) = ((limit.key)(first) as f64, (limit.key)(last) as f64);
+        let first = (limit.key)(first) as f64;
+        let last = (limit.key)(last) as f64;
         let step = (last - first) / (self.entries.len() - 1) as f64;
         (self.start as f64 + (limit.max as f64 - first) / step) as usize
     }
@@ -144,7 +146,8 @@ mod tests {
     }
 
     fn file(entries: &[OffsetEntry]) -> IndexFile<OffsetEntry> {
-        let (disk, path) = (MemDisk::new().any(), Path::new("index"));
+        let disk = MemDisk::new().any();
+        let path = Path::new("index");
         let mut bytes = Vec::new();
         entries.iter().for_each(|entry| entry.write(Offset::ZERO, &mut bytes));
         write_entries(&disk, path, 0, &bytes).expect("written");

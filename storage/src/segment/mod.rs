@@ -251,7 +251,8 @@ impl Segment {
     pub(crate) fn trim(&self) -> io::Result<Option<Arc<AnyFile>>> {
         let mut surplus = lock(&self.surplus);
         if let UnusedSpace::Uncut(size) = *surplus {
-            let (file, written) = (self.log.file()?, self.write_time()?);
+            let file = self.log.file()?;
+            let written = self.write_time()?;
             if file.size()? > size {
                 file.set_len(size)?;
             }
@@ -331,8 +332,8 @@ impl Segment {
     /// Removes the index entries of batches at or after `offset` or `position`, from memory and durably from the files. This blocks.
     pub(crate) fn truncate_indexes(&self, offset: Offset, position: u64) -> io::Result<()> {
         let _writing = lock(&self.surplus);
-        let (index, time_index) =
-            (self.path(FileKind::OffsetIndex), self.path(FileKind::TimeIndex));
+        let index = self.path(FileKind::OffsetIndex);
+        let time_index = self.path(FileKind::TimeIndex);
         let kept = |entry: &OffsetEntry| entry.position < position && entry.last_offset < offset;
         let mut entries = all_entries(self.disk(), &index, self.base, &self.offsets)?;
         entries.retain(kept);
@@ -348,7 +349,8 @@ impl Segment {
     /// Releases the index entries that are saved. Returns the number of unsaved ones.
     pub(crate) fn evict_idle_indexes(&self) -> usize {
         self.evict_idle_aborted();
-        let (mut offsets, mut times) = (self.offsets(), self.times());
+        let mut offsets = self.offsets();
+        let mut times = self.times();
         offsets.evict_idle();
         times.evict_idle();
         offsets.unsaved() + times.unsaved()

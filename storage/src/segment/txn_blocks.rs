@@ -60,7 +60,8 @@ impl TxnBlocks {
         into: &mut Vec<AbortedTransaction>,
     ) -> Option<Search> {
         let first = self.blocks.partition_point(|block| block.last_marker < offsets.start);
-        let (mut found, mut search) = (Vec::new(), Search::Continue);
+        let mut found = Vec::new();
+        let mut search = Search::Continue;
         for number in first..self.blocks.len() {
             search = self.read(number, access)?.collect(offsets.start, offsets.end, &mut found);
             if search == Search::Done {

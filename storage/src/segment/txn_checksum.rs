@@ -34,15 +34,14 @@ impl TxnChecksum {
     /// Extends the stored checksum to `len` bytes. It does not read the covered bytes again, so damage to them stays visible.
     pub(super) fn extend(segment: &Segment, len: u64) {
         let extend = || -> io::Result<()> {
-            let (old, len) = (Self::read(segment)?, u32::try_from(len).map_err(io::Error::other)?);
+            let old = Self::read(segment)?;
+            let len = u32::try_from(len).map_err(io::Error::other)?;
             if old.len >= len {
                 return Ok(());
             }
             let open = |kind, mode| segment.disk().open(&segment.path(kind), mode);
-            let (index, mut added) = (
-                open(FileKind::TransactionIndex, OpenMode::Read)?,
-                vec![0; (len - old.len) as usize],
-            );
+            let index = open(FileKind::TransactionIndex, OpenMode::Read)?;
+            let mut added = vec![0; (len - old.len) as usize];
             read_exact_at(&index, &mut added, old.len.into())?;
             let mut hasher = crc32fast::Hasher::new_with_initial(old.crc);
             hasher.update(&added);

@@ -221,7 +221,9 @@ mod tests {
 
     #[test]
     fn a_search_finds_overlapping_transactions_and_stops_early() {
-        let (a, b, c) = (entry(0, 5, 6), entry(8, 10, 7), entry(7, 11, 12));
+        let a = entry(0, 5, 6);
+        let b = entry(8, 10, 7);
+        let c = entry(7, 11, 12);
         let index = index(&[a, b, c]);
         assert_eq!(found(&index, 0, 5), (vec![a], Search::Done));
         assert_eq!(

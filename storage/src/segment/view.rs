@@ -106,7 +106,8 @@ impl View {
         mut walk: Walk<'_>,
         wanted: impl Fn(&PositionedHeader) -> bool,
     ) -> Result<Option<PositionedHeader>, WalkError> {
-        let (mut position, mut next) = (walk.position(), self.segment.base());
+        let mut position = walk.position();
+        let mut next = self.segment.base();
         while position < self.size {
             let fits = |it: &PositionedHeader| (next..self.end).contains(&it.header.last_offset());
             let batch = walk.next()?.filter(fits).ok_or(WalkError::Misplaced(position))?;

@@ -40,7 +40,8 @@ impl Model {
     }
 
     pub(crate) fn append(&mut self, batch: &RecordBatch, timestamps: Vec<i64>) {
-        let (base, body) = (self.end(), batch.bytes()[17..].to_vec());
+        let base = self.end();
+        let body = batch.bytes()[17..].to_vec();
         let size = batch.size_in_bytes();
         self.entries.push(Entry { base, timestamps, epoch: self.epoch, body, size });
     }

@@ -79,7 +79,8 @@ fn last_of_each(log: &Log) -> (BTreeMap<Vec<u8>, Offset>, usize) {
 fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     let disk = MemDisk::new();
     let mut log = written(open(&disk.any(), config()), 3, 100);
-    let (before, end) = (last_of_each(&log).0, log.end_offset());
+    let before = last_of_each(&log).0;
+    let end = log.end_offset();
     let segments = log.segments().count();
     let point = compact(&mut log).expect("no fault").expect("no segment has changed");
     let active = log.segments().last().expect("a segment").base_offset;
@@ -135,8 +136,8 @@ fn a_lack_of_file_descriptors_only_postpones_a_compaction() {
 
 #[test]
 fn recovery_removes_only_a_damaged_batch_and_keeps_the_evidence() {
-    let (size, config) =
-        (put(1, 0).size_in_bytes() as u64, LogConfig { compact: false, ..config() });
+    let size = put(1, 0).size_in_bytes() as u64;
+    let config = LogConfig { compact: false, ..config() };
     for at in 3 * size..4 * size {
         let disk = MemDisk::new();
         drop(written(open(&disk.any(), config), 3, 30));
@@ -157,7 +158,8 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     let disk = MemDisk::new();
     let mut log = written(open(&disk.any(), config()), 3, 100);
     compact(&mut log).expect("no fault").expect("no segment has changed");
-    let (before, end) = (last_of_each(&log), log.end_offset());
+    let before = last_of_each(&log);
+    let end = log.end_offset();
     drop(log);
     let deleting = LogConfig { compact: false, ..config() };
     let (log, report) =
@@ -313,7 +315,8 @@ fn a_log_opens_with_every_key_after_an_interrupted_compaction() {
         for seed in 0..3 {
             let disk = MemDisk::new();
             let mut log = build(&disk);
-            let (end, flushed) = (log.end_offset(), log.flushed_offset());
+            let end = log.end_offset();
+            let flushed = log.flushed_offset();
             disk.cut_power_after(cut);
             let _ = compact(&mut log);
             drop(log);

@@ -88,7 +88,8 @@ impl World {
     fn new() -> Self {
         let disk = mem_disk();
         let log = open(&disk.any(), config());
-        let (written, sequences) = (Vec::new(), BTreeMap::new());
+        let written = Vec::new();
+        let sequences = BTreeMap::new();
         Self { disk, log, written, sequences, cleaned: Offset::ZERO, now: TimestampMs(1000) }
     }
 
@@ -132,7 +133,8 @@ impl World {
             return;
         }
         let marker = EndTransactionMarker { outcome, coordinator_epoch: 0 };
-        let (epoch, at) = (LeaderEpoch(0), self.log.end_offset());
+        let epoch = LeaderEpoch(0);
+        let at = self.log.end_offset();
         let batch =
             marker.batch(ProducerId(producer.into()), ProducerEpoch(0), self.now, epoch, at);
         self.append(batch, Origin::Markers { transaction_version: 0 });
@@ -177,7 +179,8 @@ impl World {
         let end = self.last_stable();
         let mut ahead = self.log.aborted_from(Offset::ZERO).run(end).expect("no fault");
         ahead.sort_by_key(|one| std::cmp::Reverse(one.first_offset));
-        let (mut aborted, mut found) = (BTreeSet::new(), Vec::new());
+        let mut aborted = BTreeSet::new();
+        let mut found = Vec::new();
         for batch in read_all(&self.log, Offset::ZERO) {
             let header = batch.header();
             if header.base_offset >= end {

@@ -158,7 +158,8 @@ impl Run {
     }
 
     fn truncate(&mut self, log: &mut Log) -> Result<(), Failed> {
-        let (start, end) = (log.start_offset().get(), log.end_offset().get());
+        let start = log.start_offset().get();
+        let end = log.end_offset().get();
         // A leader never loses acknowledged records, but a follower may have more than its leader.
         let to = start + self.rng.below((end - start + 1) as u64) as i64;
         self.expected.cutting = Some(to);

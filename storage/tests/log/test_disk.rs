@@ -23,7 +23,8 @@ fn keeps_the_contract(disk: &AnyDisk, root: &Path) {
 }
 
 fn keeps_the_contract_with(disk: &AnyDisk, root: &Path, adapt: fn(AnyFile) -> AnyFile) {
-    let (path, other) = (root.join("a"), root.join("b"));
+    let path = root.join("a");
+    let other = root.join("b");
     let file = disk.open(&path, OpenMode::CreateNew).map(adapt).expect("a new file");
     assert!(disk.open(&path, OpenMode::CreateNew).is_err(), "the name is taken");
 
@@ -94,7 +95,8 @@ fn native_and_portable_locks_are_held_until_their_file_is_closed() {
     for adapt in [identity, portable] {
         let root = tempfile::tempdir().expect("a folder");
         let open = || AnyDisk::OS.open(&root.path().join("lock"), OpenMode::Create).map(adapt);
-        let (first, second) = (open().expect("opened"), open().expect("opened"));
+        let first = open().expect("opened");
+        let second = open().expect("opened");
         assert!(first.try_lock().expect("locked"));
         assert!(!second.try_lock().expect("asked"));
         drop(first);
@@ -140,7 +142,8 @@ fn a_lock_is_held_until_its_file_is_closed() {
 
 #[test]
 fn a_power_cut_keeps_synced_data_and_some_of_the_rest() {
-    let (mut whole, mut torn) = (0, 0);
+    let mut whole = 0;
+    let mut torn = 0;
     for seed in 0..64 {
         let disk = MemDisk::new();
         let path = PathBuf::from("a");
@@ -164,7 +167,9 @@ fn a_power_cut_keeps_synced_data_and_some_of_the_rest() {
 #[test]
 fn handles_of_a_dead_process_cannot_change_the_disk() {
     let disk = MemDisk::new();
-    let (path, other, root) = (Path::new("a"), Path::new("b"), Path::new(""));
+    let path = Path::new("a");
+    let other = Path::new("b");
+    let root = Path::new("");
     let dead = disk.this_life();
     let file = dead.open(path, OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
@@ -211,7 +216,8 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
 
 #[test]
 fn renames_are_atomic_across_a_power_cut() {
-    let (mut kept, mut lost) = (0, 0);
+    let mut kept = 0;
+    let mut lost = 0;
     for seed in 0..32 {
         let disk = MemDisk::new();
         disk.open(Path::new("old"), OpenMode::Create).expect("made");

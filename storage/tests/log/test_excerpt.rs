@@ -43,7 +43,8 @@ fn bytes_from(log: &Log, from: i64) -> Vec<u8> {
 
 fn read_rest(mut excerpt: Excerpt, from: i64, max_bytes: u64) -> io::Result<Vec<u8>> {
     excerpt.skip_to(Offset(from))?;
-    let (size, mut all) = (excerpt.bytes_left(), Vec::new());
+    let size = excerpt.bytes_left();
+    let mut all = Vec::new();
     while excerpt.bytes_left() > 0 {
         let piece = excerpt.read(max_bytes)?;
         let mut batches = protocol::batch::batches(piece.clone());

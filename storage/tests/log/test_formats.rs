@@ -58,7 +58,8 @@ fn partition(topic: &str) -> TopicPartition {
 fn files(disk: &AnyDisk, dir: &Path) -> Files {
     let mut files = Files::new();
     for entry in disk.list(dir).expect("listed") {
-        let (name, path) = (PathBuf::from(&entry.name), dir.join(&entry.name));
+        let name = PathBuf::from(&entry.name);
+        let path = dir.join(&entry.name);
         match entry.is_dir {
             true => files.extend(
                 self::files(disk, &path)
@@ -174,7 +175,8 @@ fn write_keys(log: &mut Log) {
 /// Runs a round of compaction. Unless `to_end` is set, the round is interrupted when the first swap is committed. Returns the partition's
 /// files at that moment.
 fn compact(log: &mut Log, to_end: bool) -> Files {
-    let (disk, path) = (log.disk().clone(), log.dir().to_owned());
+    let disk = log.disk().clone();
+    let path = log.dir().to_owned();
     let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
     let rules = Rules {
         delete_retention_ms: 1000,
@@ -210,7 +212,9 @@ fn written() -> Files {
     let disk = MemDisk::new();
     let dir = LogDir::open(&disk.any(), Path::new(DIR), &owner()).expect("formatted");
     let open_files = OpenFiles::new(disk.any(), Budget::default());
-    let (mut ends, mut starts, mut clean) = (Offsets::new(), Offsets::new(), Offsets::new());
+    let mut ends = Offsets::new();
+    let mut starts = Offsets::new();
+    let mut clean = Offsets::new();
     let mut interrupted = Files::new();
     let topics = ["codecs", "compacted", "compacting", "transactions"];
     for (topic, number) in topics.into_iter().zip(1..) {
@@ -311,7 +315,8 @@ fn describe(log: &Log, text: &mut String) -> std::fmt::Result {
     writeln!(text, "epochs {:?}", log.epochs().to_text())?;
     for (id, state) in log.producers().iter() {
         let batches: Vec<_> = state.batches().iter().map(|batch| batch.last_offset.get()).collect();
-        let (last, open) = (state.last_sequence(), state.open_since);
+        let last = state.last_sequence();
+        let open = state.open_since;
         writeln!(
             text,
             "producer {id} at {last:?} with the batches to {batches:?}, open since {open:?}"
@@ -340,14 +345,16 @@ fn describe(log: &Log, text: &mut String) -> std::fmt::Result {
 
 fn describe_batch(batch: &RecordBatch, text: &mut String) -> std::fmt::Result {
     let header = batch.header();
-    let (codec, clock) = (header.compression(), header.timestamp_type());
+    let codec = header.compression();
+    let clock = header.timestamp_type();
     writeln!(text, "batch {} to {} {codec:?} {clock:?}", header.base_offset, header.last_offset())?;
     if let Some(marker) = EndTransactionMarker::of_batch(batch).expect("whole") {
         return writeln!(text, "  {marker:?} of {}", header.producer_id);
     }
     for record in batch.records().expect("whole") {
         let record = record.expect("whole");
-        let (key, value) = (record.key, record.value);
+        let key = record.key;
+        let value = record.value;
         write!(text, "  {} {} {key:?} {value:?}", record.offset, record.timestamp)?;
         for header in record.headers {
             write!(text, " {:?}={:?}", header.key, header.value)?;
@@ -379,7 +386,8 @@ fn this_release_writes_the_same_files_as_the_first_one() {
         files.retain(|name, _| !name.starts_with("codecs-0") && name != Path::new("content.txt"));
         files
     };
-    let (mut found, expected) = (compare(written()), compare(kept(&fixture())));
+    let mut found = compare(written());
+    let expected = compare(kept(&fixture()));
     for added_later in [
         "compacted-0/00000000000000000024.snapshot",
         "compacted-0/segment-manifest",

@@ -16,7 +16,8 @@ fn path(name: &str) -> std::path::PathBuf {
 
 /// Closes the log, changes its files, and opens it again.
 fn reopen(disk: &MemDisk, mut log: Log, change: impl FnOnce()) -> Log {
-    let (config, end) = (*log.config(), log.close().expect("closed"));
+    let config = *log.config();
+    let end = log.close().expect("closed");
     change();
     open_with(&disk.any(), Path::new(DIR), config, opening(true, end)).0
 }
@@ -69,7 +70,8 @@ fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
 fn the_youngest_record_is_found_after_any_stop() {
     let config = LogConfig { index_interval_bytes: 50, ..LogConfig::default() };
     for seed in 0..100 {
-        let (is_clean, loses_power) = (seed % 2 == 0, seed > 1);
+        let is_clean = seed % 2 == 0;
+        let loses_power = seed > 1;
         let disk = mem_disk();
         let mut log = open(&disk.any(), config);
         for time in (0..100).chain([9000]).chain(100..700) {

@@ -34,7 +34,8 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     let (log, report) = open_with(&disk.any(), Path::new(DIR), config(), opening);
     assert_eq!(report.lost, log.lost());
     // Open the log again, with the values that its checkpoints would now have.
-    let (recovery_point, log_start_offset) = (log.end_offset(), log.start_offset());
+    let recovery_point = log.end_offset();
+    let log_start_offset = log.start_offset();
     let opening = Opening { recovery_point, log_start_offset, ..opening };
     drop(log);
     let again = open_with(&disk.any(), Path::new(DIR), config(), opening).1.lost;
@@ -74,7 +75,8 @@ fn remove_first(disk: &MemDisk) {
 #[test]
 fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
     for bit in 0..32 {
-        let (disk, last) = (mem_disk(), batch(&[0], 200));
+        let disk = mem_disk();
+        let last = batch(&[0], 200);
         let length = (last.header().batch_length ^ (1 << bit)).to_be_bytes();
         append(&mut open(&disk.any(), config()), last).expect("appended");
         let file = disk.open(&segment(0), OpenMode::Write).expect("there");

@@ -88,7 +88,8 @@ impl Pair {
     }
 
     pub(crate) fn run(&mut self, step: &Step) {
-        let (start, end) = (self.model.start, self.model.end());
+        let start = self.model.start;
+        let end = self.model.end();
         let pick = |index: &Index| start + index.index((end - start + 1) as usize) as i64;
         match step {
             Step::Append { batches, epochs_on, time } => self.append(batches, *epochs_on, *time),

@@ -65,7 +65,8 @@ proptest! {
     ) {
         let disk = MemDisk::new();
         let [a, b] = log_dirs(&disk);
-        let (mut from, mut to) = (&a, &b);
+        let mut from = &a;
+        let mut to = &b;
         let mut pair = Pair::new(disk.any(), &from.partition_path(&partition()), config(small));
         for steps in moves {
             let mut mover = Mover::begin(from, to).expect("it begins");
@@ -140,7 +141,8 @@ fn a_power_cut_at_any_point_of_a_move_leaves_exactly_one_complete_log() {
         let dirs = log_dirs(&disk);
         let mut log = log_with_transactions(&dirs[0]);
         flush(&mut log);
-        let (expected, end) = (content(&log), log.end_offset());
+        let expected = content(&log);
+        let end = log.end_offset();
         disk.cut_power_after(changes);
         let has_moved = try_move(&mut log, &dirs).is_ok();
         drop((log, dirs));
@@ -165,7 +167,8 @@ fn an_error_at_any_point_of_a_move_loses_nothing() {
             let dirs = log_dirs(&disk);
             let mut log = log_with_transactions(&dirs[0]);
             flush(&mut log);
-            let (expected, end) = (content(&log), log.end_offset());
+            let expected = content(&log);
+            let end = log.end_offset();
             disk.inject(fault, nth);
             let moved = try_move(&mut log, &dirs);
             disk.clear_faults();
@@ -189,7 +192,8 @@ fn a_log_stays_in_service_if_its_dir_has_no_room_for_the_new_name() {
     let [a, b] = log_dirs(&disk);
     let mut log = log_with_transactions(&a);
     flush(&mut log);
-    let (expected, mut mover) = (content(&log), Mover::begin(&a, &b).expect("it begins"));
+    let expected = content(&log);
+    let mut mover = Mover::begin(&a, &b).expect("it begins");
     // Closes the files, so that they have to be opened again afterwards.
     (0..2).for_each(|_| log.evict_idle());
     let refused = log.relocate(&mut mover.copy, &b.partition_path(&partition()), || {
@@ -213,7 +217,8 @@ fn a_move_keeps_unsynced_records_and_later_appends_go_to_the_new_dir() {
     assert!(log.is_flushed());
     log.append_leader(vec![batch(&[1], 10)], by(100)).expect("appended");
     flush(&mut log);
-    let (expected, end) = (content(&log), log.end_offset());
+    let expected = content(&log);
+    let end = log.end_offset();
     drop((log, dirs));
     disk.crash(1);
     assert_eq!(content(&restart(&disk, end)), expected);

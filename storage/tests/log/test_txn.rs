@@ -53,7 +53,8 @@ fn follow(log: &mut Log, batch: RecordBatch) -> bool {
 fn the_transaction_index_matches_kafkas_and_is_durable() {
     for segment_bytes in [1 << 20, 300] {
         let config = LogConfig { segment_bytes, ..LogConfig::default() };
-        let (disk, mut durable) = (mem_disk(), Offset::ZERO);
+        let disk = mem_disk();
+        let mut durable = Offset::ZERO;
         let mut log = open(&disk.any(), config);
         for (at, batch) in written().into_iter().enumerate() {
             assert!(follow(&mut log, batch));
@@ -138,8 +139,8 @@ fn a_read_error_while_the_log_is_opened_is_not_reported_as_damage() {
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         disk.kill();
         disk.inject(Fault::Read, nth);
-        let (files, how) =
-            (OpenFiles::new(disk.any(), Budget::default()), opening(false, Offset::ZERO));
+        let files = OpenFiles::new(disk.any(), Budget::default());
+        let how = opening(false, Offset::ZERO);
         let opened = Log::open(&files, Path::new(DIR), LogConfig::default(), how);
         assert!(!matches!(opened, Err(OpenError::Damaged(_))), "read {nth}");
     }

@@ -55,7 +55,8 @@ pub fn pages() -> Result<Vec<PathBuf>> {
 pub fn page(path: &Path) -> Result<Vec<Example>> {
     let text = fs::read_to_string(workspace().join(path))?;
     let mut lines = text.lines().enumerate();
-    let (mut examples, mut words) = (Vec::new(), Vec::new());
+    let mut examples = Vec::new();
+    let mut words = Vec::new();
     while let Some((at, line)) = lines.next() {
         if let Some(language) = line.strip_prefix("```") {
             let inside = lines.by_ref().map(|(_, line)| line).take_while(|line| *line != "```");

@@ -46,7 +46,8 @@ impl Runner {
 
     fn output(&self, example: &Example, how: &str) -> Result<String> {
         let mut words = how.split_whitespace();
-        let (kind, with): (_, Vec<&str>) = (words.next().unwrap_or_default(), words.collect());
+        let kind = words.next().unwrap_or_default();
+        let with: Vec<&str> = words.collect();
         let text = self.addressed(&example.text);
         let mut command = match kind {
             "shell" => self.shell(&text, &[])?,
@@ -144,7 +145,8 @@ impl Runner {
     /// A program that uses the packages pinned by the test client `name`. The two share a target directory, so the packages compile once.
     fn rust(&self, text: &str, name: &str) -> Result<Command> {
         let peer = install::always(&format!("rust-{name}"), |dir| {
-            let (sources, here) = (workspace().join("tests/peers").join(name), dir.join("example"));
+            let sources = workspace().join("tests/peers").join(name);
+            let here = dir.join("example");
             fs::create_dir_all(here.join("src"))?;
             let manifest = fs::read_to_string(sources.join("Cargo.toml"))?;
             let renamed = manifest.replace("name = \"peer\"", "name = \"example\"");

@@ -78,7 +78,8 @@ impl Packages {
         let listing = ran("dpkg-deb", dpkg.arg("--contents").arg(self.deb()?), LIMIT)?;
         let packed = |line: &str| {
             let fields: Vec<&str> = line.split_whitespace().collect();
-            let (mode, path) = (fields.first()?, fields.get(5)?);
+            let mode = fields.first()?;
+            let path = fields.get(5)?;
             let mode = format!("{mode} {}", fields.get(1)?);
             Some(Packed { path: path.trim_start_matches('.').to_owned(), mode })
         };

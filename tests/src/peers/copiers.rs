@@ -35,7 +35,9 @@ impl Copiers {
     /// Installs the client. The copiers connect to the brokers at `bootstrap`.
     pub fn of(bootstrap: String) -> Result<Self> {
         let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.1"])?;
-        let (other, dir, running) = (None, tempfile::tempdir()?, Vec::new());
+        let other = None;
+        let dir = tempfile::tempdir()?;
+        let running = Vec::new();
         Ok(Self { packages, bootstrap, other, dir, running, restarts: 0 })
     }
 

@@ -35,7 +35,8 @@ impl KafkaCluster {
     ) -> Result<Self> {
         let kafka = KafkaRelease::install(release)?;
         let dir = TempDir::new().context("a directory for Apache Kafka")?;
-        let (port, is_kraft) = (free_port(), !release.starts_with("2."));
+        let port = free_port();
+        let is_kraft = !release.starts_with("2.");
         let node = |id: &str| -> Result<Properties> {
             let mut properties = node_properties(&dir.path().join(id), id, count)?;
             match is_kraft {
@@ -112,8 +113,8 @@ impl KafkaCluster {
 fn node_properties(home: &Path, id: &str, brokers: usize) -> Result<Properties> {
     std::fs::create_dir(home).context("a directory for a node")?;
     let mut properties = Properties::alone(home);
-    let (clients, replicas) =
-        (format!("PLAINTEXT://{}", properties.address()), brokers.to_string());
+    let clients = format!("PLAINTEXT://{}", properties.address());
+    let replicas = brokers.to_string();
     properties
         .set("node.id", id)
         .set("listeners", &clients)
@@ -151,7 +152,8 @@ fn use_zookeeper(properties: &mut Properties, port: u16) {
 }
 
 fn launch_zookeeper(kafka: &KafkaRelease, dir: &Path, port: u16) -> Result<Child> {
-    let (file, data) = (dir.join("zoo.cfg"), dir.join("zookeeper"));
+    let file = dir.join("zoo.cfg");
+    let data = dir.join("zookeeper");
     let settings = format!(
         "clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={}\nadmin.enableServer=false\ntickTime=1000\n",
         data.display()

@@ -82,7 +82,9 @@ impl Kubernetes {
         let conda = conda::environment("kubernetes", CONDA_PACKAGES)?;
         let packages: Vec<&str> = DEBIAN_PACKAGES.split_whitespace().collect();
         let debian = Root::unpacked("containerd", &packages)?.path("");
-        let (helm, sapwood, keeper) = (helm()?, binary()?, Keeper::start()?);
+        let helm = helm()?;
+        let sapwood = binary()?;
+        let keeper = Keeper::start()?;
         let dir = keeper.dir();
         let mut command = Command::new("unshare");
         command

@@ -51,7 +51,9 @@ impl SeaweedFs {
             identity(Self::READER, &["Read", "List"]),
         ]});
         fs::write(dir.path().join("identities.json"), identities.to_string())?;
-        let (master, filer, s3) = (free_port(), free_port(), free_port());
+        let master = free_port();
+        let filer = free_port();
+        let s3 = free_port();
         let ports = [("master", master), ("volume", free_port()), ("filer", filer), ("s3", s3)];
         let mut command = Command::new(weed);
         command.current_dir(dir.path()).args(ARGUMENTS.split(' '));

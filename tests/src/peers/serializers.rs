@@ -96,7 +96,8 @@ impl Serializers {
     }
 
     fn start(self, command: &mut Command, dir: TempDir) -> Result<SerializerRun> {
-        let (name, log) = (format!("the worker in {self:?}"), dir.path().join("log"));
+        let name = format!("the worker in {self:?}");
+        let log = dir.path().join("log");
         let child = Child::start(&name, command.current_dir(dir.path()), &log)?;
         Ok(SerializerRun { child, dir })
     }

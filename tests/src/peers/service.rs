@@ -103,7 +103,8 @@ impl Service {
 
     /// Waits until it has both written and read more records.
     pub fn await_progress(&mut self) -> Result<()> {
-        let (acknowledged, read) = (self.acknowledged().len(), self.read().len());
+        let acknowledged = self.acknowledged().len();
+        let read = self.read().len();
         let progress = wait::until_slowly("a service to write and read", LIMIT, || {
             let is_busy = self.acknowledged().len() > acknowledged + 3 && self.read().len() > read;
             (is_busy || self.child.ended().is_some()).then_some(())

@@ -88,7 +88,8 @@ fn line(seq: usize, second: i64, rng: &mut SplitMix) -> Line {
 fn clf_time(second: i64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-    let (days, clock) = (second.div_euclid(86_400), second.rem_euclid(86_400));
+    let days = second.div_euclid(86_400);
+    let clock = second.rem_euclid(86_400);
     // Civil date from days since the epoch, counting years from March so that the leap day comes last.
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);

@@ -151,7 +151,8 @@ impl Sapwood {
     }
 
     fn await_serving(&mut self) -> Result<()> {
-        let (address, child) = (self.address(), &mut self.child);
+        let address = self.address();
+        let child = &mut self.child;
         let serving = super::wait::until("sapwood to serve", START_LIMIT, || match child.ended() {
             Some(status) => {
                 Some(Err(anyhow::anyhow!("sapwood exited with {status} instead of serving")))

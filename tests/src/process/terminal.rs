@@ -46,7 +46,8 @@ impl Terminal {
 
         let emulator =
             Arc::new(Mutex::new(vt100::Parser::new(rows.try_into()?, columns.try_into()?, 0)));
-        let (mut output, screen) = (master.try_clone()?, emulator.clone());
+        let mut output = master.try_clone()?;
+        let screen = emulator.clone();
         #[expect(clippy::disallowed_methods, reason = "a read from the terminal blocks")]
         let reader = std::thread::spawn(move || {
             let mut bytes = [0; 4096];

@@ -16,7 +16,8 @@ use super::world::World;
 /// Returns a node's recovery points. Includes only uncompacted partitions that are in the same log dir as the checkpoint and that still
 /// have records before their recovery point.
 pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
-    let (disk, mut points) = (world.disk(id), Offsets::new());
+    let disk = world.disk(id);
+    let mut points = Offsets::new();
     for dir in world.shape.dirs() {
         let starts = read(disk, &dir, Checkpoint::LogStart);
         points.extend(read(disk, &dir, Checkpoint::RecoveryPoint).into_iter().filter(

@@ -54,7 +54,8 @@ pub(super) async fn fail(
     dir: usize,
     lasts: Duration,
 ) {
-    let (disk, dir) = (fleet.processes[victim].disk.clone(), world.shape.dir(dir));
+    let disk = fleet.processes[victim].disk.clone();
+    let dir = world.shape.dir(dir);
     disk.set_broken(&dir, true);
     fleet.supervise(Instant::now() + lasts).await;
     fleet.processes[victim].die(Crash::Killed);
@@ -73,7 +74,8 @@ pub(super) async fn replace(
     is_old: bool,
     away: Duration,
 ) -> bool {
-    let (is_blackout, is_unregistered) = (dir.is_multiple_of(3), dir % 4 < 2);
+    let is_blackout = dir.is_multiple_of(3);
+    let is_unregistered = dir % 4 < 2;
     let dir = world.shape.dir(dir);
     if is_old && fleet.processes[victim].backup(&dir).is_none() {
         fleet.processes[victim].stop().await;
@@ -134,7 +136,8 @@ pub(super) async fn lose_last(
     victim: usize,
     gap: Duration,
 ) -> bool {
-    let (id, host) = (fleet.processes[victim].id, fleet.processes[victim].host.clone());
+    let id = fleet.processes[victim].id;
+    let host = fleet.processes[victim].host.clone();
     let followers = world.shape.brokers().into_iter().filter(|other| *other != id);
     let ways: Vec<Way> =
         followers.map(|other| Way::to_port(&world.host(other), &host, PORT)).collect();

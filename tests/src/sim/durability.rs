@@ -105,7 +105,8 @@ impl Durability {
 
     /// Takes over the records that another check has promised.
     pub(super) fn adopt(&self, other: &Self) {
-        let (mut state, other) = (self.state.lock(), other.state.lock());
+        let mut state = self.state.lock();
+        let other = other.state.lock();
         for (of, Watched { promised, .. }) in &other.partitions {
             let Some(watched) = state.partitions.get_mut(of) else { continue };
             if watched.promised.records.len() < promised.records.len() {
@@ -176,13 +177,15 @@ impl Durability {
     /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
     /// records of the best remaining replica must survive.
     pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
-        let (image, mut state) = (world.metadata.image(), self.state.lock());
+        let image = world.metadata.image();
+        let mut state = self.state.lock();
         // This check does not follow topics into the trash, and the tenant is about to bring one back.
         if state.is_narrowing || state.is_undeleting {
             return false;
         }
         let State { partitions, restarted, at_risk, excused, .. } = &mut *state;
-        let (mut last, mut led) = (Vec::new(), Vec::new());
+        let mut last = Vec::new();
+        let mut led = Vec::new();
         for topic in image.topics().iter().filter(|one| only.is_none_or(|name| name == &*one.name))
         {
             for (partition, held) in topic.numbered() {
@@ -249,7 +252,8 @@ impl Durability {
 
     /// Checks the in-sync and eligible replicas. Skips those that are known to be complete, unless `all` is true.
     fn check_replicas(&self, world: &World, all: bool) {
-        let (image, mut state) = (world.metadata.image(), self.state.lock());
+        let image = world.metadata.image();
+        let mut state = self.state.lock();
         let found = state.broken(world, &image, all);
         let found = found.or_else(|| all.then(|| state.false_checkpoint(world)).flatten());
         let found = found.or_else(|| state.is_calm.then(|| out_of_sync(&image)).flatten());

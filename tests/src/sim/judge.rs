@@ -65,7 +65,8 @@ fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
 
 /// Runs the seeds on all processors, until a few have broken a promise.
 fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
-    let (next, broken) = (AtomicU64::new(seeds.start), AtomicU64::new(0));
+    let next = AtomicU64::new(seeds.start);
+    let broken = AtomicU64::new(0);
     let reports = reports();
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let share = || {

@@ -298,7 +298,8 @@ pub(super) struct Ways {
 
 impl Connector for Ways {
     fn connect(&self, to: &Address) -> BoxFuture<'static, io::Result<Stream>> {
-        let (ways, to) = (self.clone(), to.clone());
+        let ways = self.clone();
+        let to = to.clone();
         async move {
             tokio::time::sleep(ways.network.delay()).await;
             // A handshake needs both directions.

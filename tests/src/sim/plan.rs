@@ -144,7 +144,8 @@ impl Plan {
         let length = Duration::from_secs(rng.random_range(if is_long { 8..30 } else { 4..10 }));
         let retentions = [None, None, Some(Duration::from_secs(4)), Some(Duration::from_secs(12))];
         let retention = *retentions.choose(&mut rng).expect("not empty");
-        let (members, is_cooperative) = ([0, 0, 1, 2, 3][rng.random_range(0..5)], rng.random());
+        let members = [0, 0, 1, 2, 3][rng.random_range(0..5)];
+        let is_cooperative = rng.random();
         // Two copiers take partitions over from each other. Copiers make a run longer, so not every run has them.
         let copiers = [0, 0, 0, 1, 2][rng.random_range(0..5)];
         let mut plan = Self {
@@ -215,11 +216,13 @@ impl Plan {
 
     /// Adds the faults that make a source respond late, or lose records that consumers have read.
     fn misbehave(&mut self, rng: &mut SmallRng) {
-        let (at, victim) = (rng.random_range(Duration::ZERO..self.length), rng.random_range(0..60));
+        let at = rng.random_range(Duration::ZERO..self.length);
+        let victim = rng.random_range(0..60);
         let mut add = |after: Duration, kind, fault| {
             self.faults.push(PlannedFault { at: at + after, kind, fault, victim })
         };
-        let (gap, lasts) = (Duration::from_secs(2), Duration::from_secs(8));
+        let gap = Duration::from_secs(2);
+        let lasts = Duration::from_secs(8);
         if rng.random() {
             let latency = rng.random_range(Duration::ZERO..lasts);
             add(Duration::ZERO, "late source", NodeFault::SlowLinks { latency, lasts });
@@ -341,7 +344,8 @@ fn faults(rng: &mut SmallRng, shape: &Shape, length: Duration) -> Vec<PlannedFau
     let mut at = rng.random_range(Duration::ZERO..length / 3);
     while at < length {
         let kind = kinds.choose(rng).expect("not empty");
-        let (fault, victim) = (kind.draw(rng), rng.random_range(0..60));
+        let fault = kind.draw(rng);
+        let victim = rng.random_range(0..60);
         faults.push(PlannedFault { at, kind: kind.name, fault, victim });
         at += rng.random_range(Duration::from_millis(200)..length / 2);
     }

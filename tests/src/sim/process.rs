@@ -107,7 +107,8 @@ impl Process {
     /// Restores a backup on its disks, in a process of its own.
     pub(super) async fn restore(&mut self, request: &Request) -> Result<Outcome, RestoreError> {
         self.lives += 1;
-        let (platform, settings) = (self.platform(), self.settings());
+        let platform = self.platform();
+        let settings = self.settings();
         let mut ignore = |_: Progress| {};
         Box::pin(restore::run(&platform.disk, &platform, settings.broker(), request, &mut ignore))
             .await
@@ -127,7 +128,8 @@ impl Process {
         };
         let node = OpenedNode::open(self.platform(), self.settings(), controllers_at).await?;
         self.world.metadata.opened(self.id, node.controller());
-        let (mut images, world) = (node.controller().subscribe(), self.world.clone());
+        let mut images = node.controller().subscribe();
+        let world = self.world.clone();
         tokio::spawn(async move {
             while images.changed().await.is_ok() {
                 world.durability.metadata_changed();
@@ -149,7 +151,8 @@ impl Process {
             let clients = StreamListener::new(&node, "PLAINTEXT");
             network.plug(Address::new(self.host.clone(), PORT), clients);
         }
-        let (broker, disk) = (Arc::downgrade(node.broker()), self.disk.clone());
+        let broker = Arc::downgrade(node.broker());
+        let disk = self.disk.clone();
         tokio::spawn(async move {
             while let Some(now) = broker.upgrade().map(|broker| broker.platform().clock.wall()) {
                 // Files get the time of the next tick, so that none seems older than it is.
@@ -164,7 +167,8 @@ impl Process {
     fn platform(&self) -> Platform {
         let disk = self.disk.this_life();
         let seed = self.seed(0);
-        let (timed_disk, mut rng) = (disk.clone(), SmallRng::seed_from_u64(seed));
+        let timed_disk = disk.clone();
+        let mut rng = SmallRng::seed_from_u64(seed);
         let slowest = u64::try_from(self.world.shape.work_max.as_micros()).expect("fits a u64");
         let jitter = move || Duration::from_micros(rng.random_range(0..slowest));
         let jitter = parking_lot::Mutex::new(jitter);

@@ -58,7 +58,8 @@ impl Promised {
     }
 
     fn missing_record(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
-        let (held, is_compacted) = (log.written(), is_compacted(of));
+        let held = log.written();
+        let is_compacted = is_compacted(of);
         let has = |offset: Offset, mark: Mark| match is_compacted {
             true => held.range(offset..).any(|(_, later)| later.key() == mark.key()),
             false => held.get(&offset) == Some(&mark),
@@ -98,7 +99,8 @@ impl Promised {
 
 /// Returns the markers of the completed transactions in a log, each with its producer and the start time of its transaction.
 pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, TimestampMs)> {
-    let (mut prepared, mut markers) = (BTreeMap::new(), Vec::new());
+    let mut prepared = BTreeMap::new();
+    let mut markers = Vec::new();
     for (at, fact) in log.records() {
         let Fact::Transaction(now) = fact else { continue };
         let producer = now.producer.id;

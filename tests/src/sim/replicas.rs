@@ -39,8 +39,8 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
     let wanted = events(EVENTS).map(|of| (of, OffsetAt::End)).collect();
     let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
     for (of, visible) in listed.map_err(|error| error.to_string())? {
-        let (visible, end) =
-            (visible.map_err(|error| error.to_string())?.offset, compare(world, &of)?);
+        let visible = visible.map_err(|error| error.to_string())?.offset;
+        let end = compare(world, &of)?;
         if visible != Some(end) {
             return Err(format!("{of} ends at {end}, but its high watermark is {visible:?}"));
         }
@@ -103,8 +103,8 @@ pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
     let log = leader.map(|id| read(world, id, of)).unwrap_or_default();
     let all = log.into_values().flat_map(|batch| batches(batch).map_while(Result::ok));
     let each = all.map(|batch| {
-        let (header, marker) =
-            (batch.header(), EndTransactionMarker::of_batch(&batch).ok().flatten());
+        let header = batch.header();
+        let marker = EndTransactionMarker::of_batch(&batch).ok().flatten();
         let what = marker.map_or("records".into(), |marker| format!("{:?}", marker.outcome));
         format!(
             "{}: {what} of {}.{}",
@@ -126,7 +126,8 @@ fn end(log: Log) -> Offset {
 }
 
 pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
-    let (disk, name) = (world.disk(id), format!("{}-{}", of.topic, of.partition.get()));
+    let disk = world.disk(id);
+    let name = format!("{}-{}", of.topic, of.partition.get());
     let folders = world.shape.dirs().map(|dir| dir.join(&name));
     let segments = folders.flat_map(|folder| {
         let entries = disk.list(&folder).unwrap_or_default().into_iter();
@@ -143,7 +144,8 @@ pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
 fn difference(one: &Log, other: &Log) -> Option<Offset> {
     let begin = |log: &Log| log.keys().next().copied();
     let both = begin(one).max(begin(other)).unwrap_or(Offset::ZERO);
-    let (mut one, mut other) = (one.range(both..), other.range(both..));
+    let mut one = one.range(both..);
+    let mut other = other.range(both..);
     loop {
         match (one.next(), other.next()) {
             (None, None) => return None,

@@ -92,7 +92,8 @@ async fn simulate(seed: u64, scale: Scale) -> Outcome {
     let version = plan.transaction_version;
     let settings = format!("transaction.version={version} {}", plan.settings.join(" "));
     world.note(Event::Struck(format!("{:?} with {settings}", plan.shape)));
-    let (mut fault_counts, mut found) = (FaultCounts::new(), Found::default());
+    let mut fault_counts = FaultCounts::new();
+    let mut found = Found::default();
     tokio::select! {
         biased;
         () = world.durability.watch(&world) => {}

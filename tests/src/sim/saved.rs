@@ -70,7 +70,8 @@ impl SavedLogs {
         let log = self.replicas.entry(id).or_default();
         let mut before = std::mem::take(&mut log.0);
         let mut has_changed = false;
-        let (files, mut entries) = (world.saved_files(id, of), Vec::new());
+        let files = world.saved_files(id, of);
+        let mut entries = Vec::new();
         for log in files.iter().filter_map(|(name, _)| LogId::parse(name)) {
             for dir in world.shape.dirs() {
                 entries.extend(world.journals.entries((id, world.disk(id)), &dir, log));
@@ -121,7 +122,10 @@ impl Segment {
             first_restored = differs.map_or(first_restored, |(at, _)| at.min(first_restored));
             bytes[range].copy_from_slice(copy);
         }
-        let (mut whole, mut end, mut flushed_end, mut position) = (Vec::new(), base, base, 0);
+        let mut whole = Vec::new();
+        let mut end = base;
+        let mut flushed_end = base;
+        let mut position = 0;
         // The last batch is followed by preallocated space, or by a torn batch. The checksum does not cover the base offset.
         for batch in batches(bytes.into()).map_while(Result::ok) {
             let header = batch.header();

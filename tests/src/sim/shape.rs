@@ -62,7 +62,8 @@ const REPLICAS_MAX: usize = 3;
 impl Shape {
     /// Returns a single node that is both broker and controller.
     pub(super) fn alone() -> Self {
-        let (latency_max, work_max) = (FAST, FAST);
+        let latency_max = FAST;
+        let work_max = FAST;
         Self { roles: vec![Role::Both], log_dirs: 1, in_sync_min: 1, latency_max, work_max }
     }
 
@@ -82,7 +83,8 @@ impl Shape {
             true => FAST,
             false => Duration::from_millis(*slow.choose(rng).expect("not empty")),
         };
-        let (latency_max, work_max) = (time(&[20, 100]), time(&[15, 60]));
+        let latency_max = time(&[20, 100]);
+        let work_max = time(&[15, 60]);
         Self { roles, log_dirs, in_sync_min, latency_max, work_max }
     }
 

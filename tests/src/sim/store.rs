@@ -341,10 +341,12 @@ impl Access {
 
 impl Store for Access {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
-        let (owned, content) = (key.to_owned(), Bytes::from(parts.concat()));
+        let owned = key.to_owned();
+        let content = Bytes::from(parts.concat());
         let mut state = self.bucket.state.lock();
         if !state.sent.contains_key(key) {
-            let (user, listed_at) = (self.bucket.user, *self.listed_at.lock());
+            let user = self.bucket.user;
+            let listed_at = *self.listed_at.lock();
             state.uploads.push(Upload {
                 key: owned.clone(),
                 content: content.clone(),

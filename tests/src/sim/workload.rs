@@ -119,10 +119,8 @@ impl Workload {
         let mut members = begin_members(world, plan, &done);
         let queue =
             plan.queue.as_ref().map(|it| Queue::begin(world, &admin, it, &mut members, &done));
-        let (queue, used) = (
-            OptionFuture::from(queue).await,
-            used_partitions(plan.copiers > 0, plan.queue.is_some()),
-        );
+        let queue = OptionFuture::from(queue).await;
+        let used = used_partitions(plan.copiers > 0, plan.queue.is_some());
         let operator = tokio::spawn(operate(world.clone(), plan.operator.clone(), used, until));
         let length = plan.length;
         let reader_of_copies = (plan.copiers > 0).then(|| {

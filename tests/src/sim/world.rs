@@ -69,13 +69,15 @@ impl World {
 
     /// Creates a second cluster, with the same network and history.
     pub(super) fn beside(&self, name: &'static str, shape: Shape) -> Self {
-        let (network, history) = (self.network.clone(), self.history.clone());
+        let network = self.network.clone();
+        let history = self.history.clone();
         Self { name, network, ..Self::with_history(!self.seed, shape, history) }
     }
 
     /// Creates a second cluster with the same bucket, history and host names, but in a network of its own.
     pub(super) fn elsewhere(&self, shape: Shape) -> Self {
-        let (bucket, history) = (self.bucket.for_next_user(), self.history.clone());
+        let bucket = self.bucket.for_next_user();
+        let history = self.history.clone();
         Self { name: self.name, bucket, ..Self::with_history(!self.seed, shape, history) }
     }
 

@@ -82,7 +82,8 @@ fn write_numbers(broker: &Sapwood, numbers: &[u64]) {
         let producer = Producer::new(cluster, ProducerOptions::default()).expect("a producer");
         let topic = TopicName::new("gaps").expect("a topic name");
         for sequence in numbers {
-            let (sequence, due) = (*sequence, Duration::ZERO);
+            let sequence = *sequence;
+            let due = Duration::ZERO;
             let seal = Seal { run: 7, producer: 0, sequence, due, is_aborted: false };
             let record = Record::new(topic.clone(), seal.put(b"")).partition(PartitionIndex(0));
             producer.write(record).await.expect("records are written");

@@ -116,7 +116,8 @@ async fn two_members_share(assignor: Assignor) -> (EventLog, EventLog) {
     let first = Member::join(&client, &topic, options.clone());
     until("the first member to get all partitions", async || first.events().share() == 4).await;
     let second = Member::join(&client, &topic, options);
-    let (one, two) = (first.events().clone(), second.events().clone());
+    let one = first.events().clone();
+    let two = second.events().clone();
     until("equal shares", async || (one.share(), two.share()) == (2, 2)).await;
     client.write(numbered(&topic, 0, 400)).await.expect("records are written");
     until("all records", async || one.count() + two.count() >= 400).await;
@@ -170,7 +171,8 @@ fn by_hand(
         auto_commit: Some(Duration::from_secs(3600)),
         ..change
     };
-    let (mut consumer, events) = (Consumer::new(client.cluster(), options), EventLog::default());
+    let mut consumer = Consumer::new(client.cluster(), options);
+    let events = EventLog::default();
     consumer.listen(events.clone());
     consumer.subscribe([topic.clone()]).expect("the consumer has a group");
     (consumer, events)
@@ -322,7 +324,8 @@ async fn records_that_replace_lost_ones_are_read() {
     client.write([record("kept")]).await.expect("records are written");
     client.write([record("lost"), record("lost")]).await.expect("records are written");
     let options = ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
-    let (mut consumer, events) = (Consumer::new(client.cluster(), options), EventLog::default());
+    let mut consumer = Consumer::new(client.cluster(), options);
+    let events = EventLog::default();
     consumer.assign([of.clone()]);
     polled_until("all records", &mut consumer, &events, || events.count() == 3).await;
     broker.kill();
@@ -376,7 +379,8 @@ async fn the_admin_client_describes_and_changes_a_cluster() {
     assert_eq!(view.topics[&topic].partitions.len(), 6);
 
     // Clients commit −2 for partitions that they have not read. Brokers store it, although it is not a valid offset.
-    let (read, unread) = (CommittedOffset::at(Offset(42)), CommittedOffset::at(Offset(-2)));
+    let read = CommittedOffset::at(Offset(42));
+    let unread = CommittedOffset::at(Offset(-2));
     let second = partition(&topic, 1);
     let offsets = BTreeMap::from([(first.clone(), read.clone()), (second.clone(), unread)]);
     admin.commit_offsets("kept", &offsets).await.expect("the group's offsets are set");

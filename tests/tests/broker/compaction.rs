@@ -59,7 +59,8 @@ async fn write(cluster: &Cluster, keys: u32, rounds: u32) -> BTreeMap<String, St
     let mut last = BTreeMap::new();
     for round in 0..rounds {
         for key in 0..keys {
-            let (key, value) = (format!("key-{key}"), format!("{round:>1000}"));
+            let key = format!("key-{key}");
+            let value = format!("{round:>1000}");
             let record = Record::new(topic(), value.clone()).key(key.clone());
             drop(producer.send(record).await.expect("accepted"));
             last.insert(key, value);

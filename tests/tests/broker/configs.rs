@@ -101,7 +101,8 @@ impl Fixture {
 
 /// Checks that all of Kafka's keys are present, and that a key is described as Sapwood-specific if and only if Kafka does not have it.
 fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
-    let (released, other) = (kafkas(whose), kafkas("other"));
+    let released = kafkas(whose);
+    let other = kafkas("other");
     let missing: Vec<&&str> = released.iter().filter(|key| !all.contains_key(**key)).collect();
     assert_eq!(missing, Vec::<&&str>::new(), "Kafka keys are missing");
     let is_kafkas =
@@ -116,7 +117,8 @@ fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
 
 /// Checks what must hold for every entry.
 fn is_sane(entry: &Entry) {
-    let (name, synonyms) = (&entry.name, &entry.synonyms);
+    let name = &entry.name;
+    let synonyms = &entry.synonyms;
     assert!((1..=9).contains(&entry.config_type), "{name} has type {}", entry.config_type);
     assert!(!entry.is_sensitive || entry.value.is_none(), "{name} shows a secret");
     // In order of precedence: the topic, this broker, all brokers, the file, the default.

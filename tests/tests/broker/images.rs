@@ -128,7 +128,8 @@ fn three_nodes_with_bitnamis_variables_form_one_secured_cluster() {
     let voters = ports.iter().enumerate().map(|(id, (_, port))| format!("{id}@{}", local(*port)));
     let voters = voters.collect::<Vec<_>>().join(",");
     let node = |id: usize| {
-        let (clients, controllers) = (local(ports[id].0), local(ports[id].1));
+        let clients = local(ports[id].0);
+        let controllers = local(ports[id].1);
         let keys = format!(
             "NODE_ID={id}
              PROCESS_ROLES=controller,broker

@@ -28,7 +28,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 /// The names of a metric: its own, and its aliases.
 fn names(row: &MetricRow) -> impl Iterator<Item = &'static str> + use<> {
-    let (name, aliases) = (row.name, row.aliases);
+    let name = row.name;
+    let aliases = row.aliases;
     [name].into_iter().chain(aliases.iter().map(|alias| alias.name))
 }
 
@@ -277,7 +278,8 @@ async fn the_metrics_of_a_link_follow_it_through_the_loss_of_its_source_and_a_sw
         properties.set("http.listener", &http.to_string());
     });
     let new = new.expect("a broker");
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let change = async |action| {
         let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };

@@ -34,7 +34,8 @@ pub(crate) fn prepare(node: &mut Properties) {
 pub(crate) async fn set(client: &TestClient, group: &str, (key, value): (&str, &str)) {
     let change =
         if value.is_empty() { ConfigChange::Delete } else { ConfigChange::Set(value.into()) };
-    let (group, changes) = (Resource::Group(group.into()), [(key.to_owned(), change)]);
+    let group = Resource::Group(group.into());
+    let changes = [(key.to_owned(), change)];
     client.admin().alter_configs(&group, &changes, false).await.expect("a valid setting");
 }
 
@@ -89,7 +90,8 @@ pub(crate) struct Counter {
 
 impl Counter {
     pub(crate) fn join(address: SocketAddr, topic: &TopicName) -> Self {
-        let (mut client, topic) = (RawClient::connect(address), fields::text(topic));
+        let mut client = RawClient::connect(address);
+        let topic = fields::text(topic);
         let source_topics = vec![topic.clone()];
         let part = Subtopology { subtopology_id: "0".into(), source_topics, ..Default::default() };
         let mut next = StreamsGroupHeartbeatRequest {

@@ -191,7 +191,8 @@ async fn followers_delete_only_what_their_leader_deletes() {
         .map(|at| record(&topic, "old").partition(PartitionIndex(at)).timestamp(old));
     client.write(of_each).await.expect("the records are acknowledged");
 
-    let (mut deleted, mut kept) = (Vec::new(), Vec::new());
+    let mut deleted = Vec::new();
+    let mut kept = Vec::new();
     for of in partitions_of(&topic, PARTITIONS) {
         let leader = client.cluster().leader_of(&of).await.expect("it has a leader");
         let is_hasty = usize::try_from(leader.get()) == Ok(EAGER);

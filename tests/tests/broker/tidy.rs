@@ -83,7 +83,8 @@ fn the_tests_build_each_crate_with_the_same_features_as_cargo_run() {
         assert_eq!(tree.code, Some(0), "{}", tree.err);
         tree.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
     };
-    let (run, test) = (crates("-e normal,build"), crates("--workspace -e normal,build,dev"));
+    let run = crates("-e normal,build");
+    let test = crates("--workspace -e normal,build,dev");
     let rebuilt: Vec<&String> = run.difference(&test).collect();
     assert!(
         rebuilt.is_empty(),

@@ -153,7 +153,8 @@ impl Fixture {
             .enable_all()
             .build()
             .expect("a runtime");
-        let (other, ours) = (TestClient::to(self.broker.address()), self.member.events());
+        let other = TestClient::to(self.broker.address());
+        let ours = self.member.events();
         let entered = runtime.enter();
         let silent = Member::join(&other, &self.topic, Member::options("readers"));
         drop(entered);

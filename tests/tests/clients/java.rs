@@ -59,10 +59,8 @@ fn logstash_with_the_java_client_3_4_ships_every_line_in_order_while_a_broker_is
 
 #[test]
 fn logstash_waits_at_its_storage_quota_and_resumes_without_loss() {
-    let (peer, lines) = (
-        Peer::logstash("4.2.0").expect("the peer"),
-        tempfile::NamedTempFile::new().expect("a file"),
-    );
+    let peer = Peer::logstash("4.2.0").expect("the peer");
+    let lines = tempfile::NamedTempFile::new().expect("a file");
     write_access_log(lines.path());
     let broker = Sapwood::start().expect("a broker");
     let bootstrap = &broker.address().to_string();
@@ -91,7 +89,8 @@ fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
     AccessLog::of(101 * 500, 7).write_to(lines.path()).expect("the lines");
     let folder = Folder::create();
     let mut broker = Sapwood::start_with(|it| folder.configure(it)).expect("a broker");
-    let (address, bootstrap) = (broker.address(), &broker.address().to_string());
+    let address = broker.address();
+    let bootstrap = &broker.address().to_string();
     let run = |words: &str| run_sapwood(bootstrap, words).expect(words);
     let run_peer = |scenario: &str| {
         peer.run_on(bootstrap, lines.path(), "logs-", &[scenario.to_owned()])

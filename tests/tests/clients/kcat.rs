@@ -61,7 +61,11 @@ impl Kcat {
 fn parse(row: &str) -> (u32, u64, String, String) {
     let mut fields = row.splitn(5, '\t');
     let mut field = || fields.next().expect("five fields").to_owned();
-    let (partition, offset, key, headers, line) = (field(), field(), field(), field(), field());
+    let partition = field();
+    let offset = field();
+    let key = field();
+    let headers = field();
+    let line = field();
     assert_eq!(headers, "app=web");
     (partition.parse().expect("a partition"), offset.parse().expect("an offset"), key, line)
 }
@@ -148,7 +152,8 @@ fn kcat_finds_offsets_by_time_and_reads_from_them() {
 #[test]
 fn a_kcat_group_loses_no_record_in_a_rebalance() {
     let kcat = Kcat::new();
-    let (first, second) = (AccessLog::of(200, 15), AccessLog::of(200, 16));
+    let first = AccessLog::of(200, 15);
+    let second = AccessLog::of(200, 16);
     kcat.produce("grouped", &first, &[]);
     let member = |name: &str| {
         let arguments = [

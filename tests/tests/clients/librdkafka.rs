@@ -126,7 +126,8 @@ fn librdkafkas_suite_works_in_share_groups() {
             .set("num.partitions", "4")
             .set("group.share.min.record.lock.duration.ms", "1000");
     });
-    let (suite, cluster) = (Suite::new().expect("the suite"), cluster.expect("three brokers"));
+    let suite = Suite::new().expect("the suite");
+    let cluster = cluster.expect("three brokers");
     suite.run(&cluster.bootstrap(), &tests, &[]).expect("all pass");
 }
 

@@ -27,7 +27,8 @@ fn compare(kafka: &mut KafkaTools, folder: &Path, files: &str, options: &[&str])
     std::os::unix::process::CommandExt::arg0(&mut command, "kafka-dump-log.sh");
     let ours = command.args(&arguments).output().expect("our tool ends");
     let text = |bytes| String::from_utf8(bytes).expect("text");
-    let (out, err) = (text(ours.stdout), text(ours.stderr));
+    let out = text(ours.stdout);
+    let err = text(ours.stderr);
     let is_trace = |line: &&str| line.starts_with("\tat ") || line.starts_with("Exception in ");
     let lines = |text: &str| -> Vec<String> {
         text.lines().filter(|line| !is_trace(line)).map(str::to_owned).collect()
@@ -48,8 +49,9 @@ async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
         segments.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
     let all = names.join(" ");
-    let (log, index, times) =
-        (format!("{FIRST}.log"), format!("{FIRST}.index"), format!("{FIRST}.timeindex"));
+    let log = format!("{FIRST}.log");
+    let index = format!("{FIRST}.index");
+    let times = format!("{FIRST}.timeindex");
     let both = format!("{index} {times}");
     let mut same = |folder: &Path, files: &str, options: &[&str]| {
         compare(&mut kafka, folder, files, options);
@@ -112,10 +114,8 @@ async fn the_records_of_share_groups_and_streams_groups_are_decoded_as_by_kafkas
         .and_then(StreamsMember::leave)
         .expect("a streams group");
     broker.stop().expect("the broker stops");
-    let (mut kafka, dir) = (
-        KafkaTools::start().expect("Kafka's tools"),
-        broker.properties().get("log.dirs").to_owned(),
-    );
+    let mut kafka = KafkaTools::start().expect("Kafka's tools");
+    let dir = broker.properties().get("log.dirs").to_owned();
     for (folder, decoder) in [
         ("__consumer_offsets-0", "--offsets-decoder"),
         ("__share_group_state-0", "--share-group-state-decoder"),

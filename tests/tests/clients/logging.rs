@@ -57,7 +57,8 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     // As in the documented configuration, rsyslog knows the address of only one broker.
     let bootstrap = cluster.brokers[0].address().to_string();
     run_sapwood(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
-    let (root, dir) = (rsyslog(), tempfile::tempdir().expect("a directory"));
+    let root = rsyslog();
+    let dir = tempfile::tempdir().expect("a directory");
     let mut input = fs::File::create(dir.path().join("access.log")).expect("the access log");
     let [shipper, reader] = documented(dir.path(), &bootstrap);
     let ship = start(&root, dir.path(), "ship", &shipper);
@@ -78,8 +79,8 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     let await_all = |sent: &BTreeSet<String>| {
         let received = || lines_of(&dir.path().join("from-kafka.log"));
         let arrived = wait::until("all lines", LIMIT, || (received() == *sent).then_some(()));
-        let (missing, logs) =
-            (sent.difference(&received()).count(), [ship.output_tail(), read.output_tail()]);
+        let missing = sent.difference(&received()).count();
+        let logs = [ship.output_tail(), read.output_tail()];
         assert!(arrived.is_ok(), "{missing} lines are missing: {logs:?}");
     };
     write_more(&mut sent);
@@ -147,7 +148,8 @@ fn burrow_reads_the_lag_of_a_group_from_the_offsets_topic() {
     let root = Root::unpacked("burrow", &["burrow", "kcat", "librdkafka1", "libyajl2"])
         .expect("Burrow unpacks");
     let dir = tempfile::tempdir().expect("a directory");
-    let (http, zookeeper) = (free_port(), free_port());
+    let http = free_port();
+    let zookeeper = free_port();
     let _zookeeper = start_zookeeper(dir.path(), zookeeper);
     let config = format!(
         r#"[general]

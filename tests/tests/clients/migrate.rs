@@ -89,8 +89,8 @@ fn the_plan_knows_kafka_by_its_keys_and_lists_the_settings_of_its_coordinators()
     });
     let kafka = kafka.expect("Apache Kafka");
     let at = kafka.properties().address().to_string();
-    let (link, advice) =
-        (plan(&at, "--to new:9092"), "Set offsets.retention.minutes=43200 on the new cluster");
+    let link = plan(&at, "--to new:9092");
+    let advice = "Set offsets.retention.minutes=43200 on the new cluster";
     let found =
         (plan(&at, "")["method"].clone(), column(&link, "findings", "try").contains(&advice));
     assert_eq!(found, ("adopt".into(), true), "{link:#}");

@@ -50,7 +50,8 @@ fn mirroring(from: &Broker, to: &Broker) -> String {
 #[ignore = "soak tier"]
 fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluster() {
     let [from, to] = ["a", "b"].map(|_| Broker::start().expect("a broker"));
-    let (source, target) = (&from.bootstrap(), &to.bootstrap());
+    let source = &from.bootstrap();
+    let target = &to.bootstrap();
     let connect = Connect::new().expect("Connect");
     let dir = tempfile::tempdir().expect("a directory");
     let settings = dir.path().join("mirror.properties");

@@ -64,7 +64,8 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     if matches!(format, Format::V1WithoutGaps) {
         return;
     }
-    let (prefix, read) = (format!("gaps{unique}-"), scenarios(&[read], &["sparse"]));
+    let prefix = format!("gaps{unique}-");
+    let read = scenarios(&[read], &["sparse"]);
     write_sparse(&current, &broker.bootstrap(), &lines, &prefix);
     if let Err(error) = old.run_on(&broker.bootstrap(), &lines, &prefix, &read) {
         panic!("the compacted topic: {error:#}\n{}", broker.output_tail());

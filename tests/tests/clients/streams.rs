@@ -38,7 +38,8 @@ fn an_undeleted_output_topic_shows_exactly_the_committed_records() {
     let broker = Sapwood::start_with(|properties| {
         properties.set("auto.create.topics.enable", "false");
     });
-    let (broker, sapwood) = (broker.expect("a broker"), binary().expect("the binary"));
+    let broker = broker.expect("a broker");
+    let sapwood = binary().expect("the binary");
     let peer = Peer::with_streams(apache::VERSION, "UndeletedOutput").expect("the peer");
     peer.run_on(&broker.address().to_string(), sapwood, "", &["undelete".to_owned()])
         .expect("Kafka Streams");

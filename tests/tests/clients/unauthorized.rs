@@ -27,7 +27,8 @@ const REPEATING: [ApiKey; 2] =
 
 #[test]
 fn a_user_without_permissions_gets_the_same_errors_as_from_apache_kafka() {
-    let (at_ours, at_theirs) = (address(), address());
+    let at_ours = address();
+    let at_theirs = address();
     let sapwood = Sapwood::start_with(|properties| guard(properties, at_ours)).expect("a broker");
     let kafka = ApacheKafka::start_with(|properties| guard(properties, at_theirs)).expect("Kafka");
     let ours =
@@ -51,8 +52,9 @@ fn a_user_without_permissions_gets_the_same_errors_as_from_apache_kafka() {
     let mut differences = Vec::new();
     for (request @ (key, version, kind), ours) in &ours {
         let (Some(ours), Some(Some(theirs))) = (ours, theirs.get(request)) else { continue };
-        let (api, ours, mut theirs) =
-            (ApiKey::try_from(*key).expect("a known API"), errors(ours), errors(theirs));
+        let api = ApiKey::try_from(*key).expect("a known API");
+        let ours = errors(ours);
+        let mut theirs = errors(theirs);
         compared.insert(key);
         if REPEATING.contains(&api) {
             theirs.dedup();

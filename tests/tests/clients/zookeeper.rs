@@ -123,9 +123,11 @@ fn old_consumer(dir: &TempDir, name: &str, zookeeper: &str, options: &str) -> Ch
 #[tokio::test]
 #[ignore = "slow: starts five JVMs"]
 async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_releases_wrote() {
-    let (broker, dir) = (Sapwood::start_with(enable), TempDir::new().expect("a directory"));
+    let broker = Sapwood::start_with(enable);
+    let dir = TempDir::new().expect("a directory");
     let broker = broker.expect("a broker");
-    let (kafka, bootstrap) = (TestClient::to(broker.address()), broker.address().to_string());
+    let kafka = TestClient::to(broker.address());
+    let bootstrap = broker.address().to_string();
     let topic = kafka.create(NewTopic::new("logs").partitions(4)).await.expect("a topic");
     let current = |class: &str, line: &str| {
         let mut command = apache::tool(&format!("org.apache.kafka.tools.{class}")).expect("a tool");
@@ -141,8 +143,8 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
         (current("ConsoleProducer", "--compression-codec lz4"), 50..100),
     ];
     for (mut producer, numbers) in producers {
-        let (file, lines) =
-            (dir.path().join("lines"), numbers.map(|number| format!("n{number}\n")));
+        let file = dir.path().join("lines");
+        let lines = numbers.map(|number| format!("n{number}\n"));
         fs::write(&file, lines.collect::<String>()).expect("a file");
         let ended = producer.stdin(File::open(file).expect("the file")).output().expect("java");
         assert!(ended.status.success(), "{ended:?}");
@@ -168,8 +170,8 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
 #[ignore = "slow: runs two JVMs and three brokers"]
 async fn high_level_consumers_share_a_topic_while_each_broker_and_one_of_them_fails() {
     let mut cluster = Cluster::start_with(3, |_, it| enable(it)).expect("a cluster");
-    let (kafka, dir) =
-        (TestClient::to(cluster.brokers[0].address()), TempDir::new().expect("a dir"));
+    let kafka = TestClient::to(cluster.brokers[0].address());
+    let dir = TempDir::new().expect("a dir");
     let topic =
         kafka.create(NewTopic::new("logs").partitions(4).replicas(3)).await.expect("a topic");
     let all: Vec<_> = cluster.brokers.iter().map(|broker| address(broker).to_string()).collect();
@@ -177,7 +179,8 @@ async fn high_level_consumers_share_a_topic_while_each_broker_and_one_of_them_fa
     let from_start = partitions_of(&topic, 4).map(|of| (of, CommittedOffset::at(Offset::ZERO)));
     kafka.admin().commit_offsets("old", &from_start.collect()).await.expect("a commit");
     let start = |name| old_consumer(&dir, name, &all.join(","), "--topic logs");
-    let (mut first, second) = (start("first"), start("second"));
+    let mut first = start("first");
+    let second = start("second");
     let owners = || {
         let mut observer = ZkClient::to(&cluster.brokers[2]);
         let mut owner = |index| observer.get(&format!("/consumers/old/owners/logs/{index}"), false);

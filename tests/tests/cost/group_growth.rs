@@ -74,7 +74,8 @@ impl Host {
         if let Some(Reply::ShareHeartbeat(Ok(reply))) = reply
             && !reply.work.initialize.is_empty()
         {
-            let (action, image) = (ShareAction::Done(reply.work), Arc::clone(&self.image));
+            let action = ShareAction::Done(reply.work);
+            let image = Arc::clone(&self.image);
             self.call(ShareAdmin { group: GROUP.into(), action, image }.into());
         }
     }
@@ -135,7 +136,8 @@ fn name(text: &str) -> TopicName {
 }
 
 fn topic(text: &str, id: u128, partitions: u64) -> Vec<Record> {
-    let (id, replicas) = (TopicId(Uuid::from_u128(id)), [NodeId(1)]);
+    let id = TopicId(Uuid::from_u128(id));
+    let replicas = [NodeId(1)];
     let mut records: Vec<Record> = vec![TopicRecord { id, name: name(text) }.into()];
     for index in (0..partitions as i32).map(PartitionIndex) {
         records.push(PartitionRecord::new(id, index, &replicas, &replicas).into());

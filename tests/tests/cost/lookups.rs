@@ -63,7 +63,8 @@ fn allocated_by(work: impl FnOnce()) -> isize {
 
 /// Finds a record in every way.
 fn look_up(log: &Log, offset: i64) {
-    let (from, end) = (Offset(offset), log.end_offset());
+    let from = Offset(offset);
+    let end = log.end_offset();
     let limits = ReadLimits { max_bytes: 200, up_to: end, at_least_one: true };
     let bytes = log.read(from, limits).expect("within the log").load().expect("read").concat();
     assert_eq!(bytes[..8], offset.to_be_bytes());
@@ -80,7 +81,8 @@ fn look_up(log: &Log, offset: i64) {
 fn a_lookup_reads_and_keeps_little_of_a_large_index() {
     let _shared = PROCESS.read();
     let log = with_records(60_000, 1 << 20);
-    let (segments, held) = (log.segments().count() as isize, heap::held_by_this_thread());
+    let segments = log.segments().count() as isize;
+    let held = heap::held_by_this_thread();
     for offset in [20_000, 7, 29_000, 11_111] {
         let bytes = allocated_by(|| look_up(&log, offset));
         assert!(bytes < 300_000, "{bytes} bytes to look up offset {offset}");
@@ -118,7 +120,8 @@ fn a_search_makes_a_cold_log_warm() {
 
 /// Appends a transaction of one record, and its abort marker.
 fn abort(log: &mut Log, sequence: i32) {
-    let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(0));
+    let producer_id = ProducerId(1);
+    let producer_epoch = ProducerEpoch(0);
     let options = BatchOptions {
         producer_id,
         producer_epoch,
@@ -152,7 +155,8 @@ fn a_large_transaction_index_is_searched_in_its_file_and_still_reveals_damage() 
 
     disk.evict();
     assert_eq!(log.aborted_from(Offset::ZERO).try_resident(Offset(2)), None);
-    let (index, producer_of_first) = (Path::new(DIR).join("00000000000000000000.txnindex"), 9);
+    let index = Path::new(DIR).join("00000000000000000000.txnindex");
+    let producer_of_first = 9;
     assert!(disk.info(&index).expect("it exists").len > 50_000);
     disk.corrupt(&index, producer_of_first).expect("within the file");
     assert_eq!(search(0).expect_err("the index is damaged").kind(), ErrorKind::InvalidData);

@@ -126,7 +126,8 @@ impl Sender for Meter<'_> {
             return;
         }
         let items = Items { kind: Kind::Things, size: 1, ids: self.ids };
-        let (api, frame) = (format!("{:?}", R::KEY), frame(version, &request(version, items)));
+        let api = format!("{:?}", R::KEY);
+        let frame = frame(version, &request(version, items));
         let limit = self.limits.get(&api).copied().unwrap_or(usize::MAX);
         let mut lowest = usize::MAX;
         for attempt in 1..=ATTEMPTS_MAX {

@@ -544,7 +544,8 @@ fn administration(sender: &mut impl Sender) {
 
 fn share_groups(sender: &mut impl Sender) {
     use messages::share::*;
-    let (group_id, member_id) = (|| text("queue"), || text("AAAAAAAAAAAAAAAAAAAABw"));
+    let group_id = || text("queue");
+    let member_id = || text("AAAAAAAAAAAAAAAAAAAABw");
     sender.every(|_, items| ShareGroupHeartbeatRequest {
         group_id: group_id(),
         member_id: member_id(),
@@ -566,7 +567,8 @@ fn share_groups(sender: &mut impl Sender) {
             partitions: items.parts(partition),
         })
     };
-    let (group, member) = (|| Some(group_id()), || Some(member_id()));
+    let group = || Some(group_id());
+    let member = || Some(member_id());
     sender.every(|_, items| ShareFetchRequest {
         group_id: group(),
         member_id: member(),

@@ -112,7 +112,8 @@ impl Siege {
             self.client = RawClient::connect(self.guarded);
         }
         let before = forget_peak_bytes(self.broker.pid());
-        let (worked, mut answer) = (cpu_seconds(self.broker.pid()), 0);
+        let worked = cpu_seconds(self.broker.pid());
+        let mut answer = 0;
         let delay = self.bystander.wait_during(|| match self.attacker {
             Attacker::Unauthenticated => {
                 answer = self.client.try_send(frame).map_or(0, |answer| answer.len() as u64)
@@ -160,7 +161,8 @@ impl Sender for Siege {
 
 /// Encodes a request of about this length. Returns `None` if the request does not grow with its `size`.
 fn of_length(bytes: usize, frame: impl Fn(usize) -> Vec<u8>) -> Option<Vec<u8>> {
-    let (few, more) = (frame(8).len(), frame(16).len());
+    let few = frame(8).len();
+    let more = frame(16).len();
     let each = more.checked_sub(few).filter(|each| *each > 0)?;
     Some(frame((bytes * 8 / each).max(1)))
 }

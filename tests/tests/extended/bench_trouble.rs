@@ -60,7 +60,8 @@ impl Stage {
         let broker = broker.expect("a broker");
         let network =
             Arc::new(Network { delay_ms: AtomicU64::new(0), left: AtomicI64::new(i64::MAX) });
-        let (between, at) = (Arc::clone(&network), broker.address());
+        let between = Arc::clone(&network);
+        let at = broker.address();
         runtime.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 tokio::spawn(Arc::clone(&between).carry(client, at));

@@ -27,10 +27,8 @@ async fn fill(address: SocketAddr) {
             Header { key: "twice".into(), value: key.clone() },
             Header { key: "twice".into(), value: None },
         ];
-        let (partition, timestamp) = (
-            Some(PartitionIndex(number % 2)),
-            Some(TimestampMs(wait::wall_ms() - 1_000 * i64::from(number))),
-        );
+        let partition = Some(PartitionIndex(number % 2));
+        let timestamp = Some(TimestampMs(wait::wall_ms() - 1_000 * i64::from(number)));
         Record { topic: topic.clone(), partition, timestamp, key, value, headers }
     });
     client.write(records).await.expect("records");
@@ -57,7 +55,8 @@ async fn content(address: SocketAddr, topic: &str) -> Vec<Record> {
 }
 
 async fn assert_round_trips(address: SocketAddr) {
-    let (dir, at) = (tempfile::tempdir().expect("a directory"), address.to_string());
+    let dir = tempfile::tempdir().expect("a directory");
+    let at = address.to_string();
     fill(address).await;
     let original = content(address, "original").await;
     assert_eq!(original.len(), 16);
@@ -106,9 +105,10 @@ async fn a_dump_warns_if_an_open_transaction_makes_it_end_early() {
 
 #[tokio::test]
 async fn nothing_is_loaded_or_printed_in_a_changed_form() {
-    let (broker, dir) =
-        (Sapwood::start().expect("a broker"), tempfile::tempdir().expect("a directory"));
-    let (at, file) = (broker.address().to_string(), dir.path().join("dump").display().to_string());
+    let broker = Sapwood::start().expect("a broker");
+    let dir = tempfile::tempdir().expect("a directory");
+    let at = broker.address().to_string();
+    let file = dir.path().join("dump").display().to_string();
     let refusal = |words: &str| run_sapwood(&at, words).expect_err(words).to_string();
     fill(broker.address()).await;
     let pipe = format!(
@@ -198,7 +198,8 @@ fn a_load_refuses_a_small_frame_that_would_take_much_memory() {
     let file = dir.path().join("dump").display().to_string();
     let verify = |value_bytes: usize, headers: usize| {
         let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
-        let (mut batch, value) = (BatchBuilder::new(options), vec![0_u8; value_bytes]);
+        let mut batch = BatchBuilder::new(options);
+        let value = vec![0_u8; value_bytes];
         let headers = vec![Header { key: Bytes::new(), value: None }; headers];
         batch.append(TimestampMs(7), None, Some(value.as_slice()), &headers);
         let batch = batch.build(Offset::ZERO).expect("a batch");

@@ -159,7 +159,8 @@ async fn the_isr_of_an_idle_partition_is_not_checked_until_it_gets_a_record() {
             .set("broker.session.timeout.ms", "600000");
     });
     let cluster = cluster.expect("three brokers");
-    let (leader, client) = (&cluster.brokers[0], TestClient::to(cluster.brokers[0].address()));
+    let leader = &cluster.brokers[0];
+    let client = TestClient::to(cluster.brokers[0].address());
     let logs = create(&client, IDLE as usize + 1, &[1, 2, 3], 2).await;
     let are_skipped = wait::until("checks without the idle partitions", LIMIT, || {
         let before = metric(leader, CHECKS);

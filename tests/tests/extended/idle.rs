@@ -150,7 +150,8 @@ async fn a_longer_retention_of_the_cluster_causes_no_visits_to_idle_logs() {
     for days in 8..=i64::from(u16::MAX) {
         let before = fixture.visits();
         let longer = ConfigChange::Set((days * 86_400_000).to_string());
-        let (cluster, change) = (Resource::Broker(None), [("log.retention.ms".to_owned(), longer)]);
+        let cluster = Resource::Broker(None);
+        let change = [("log.retention.ms".to_owned(), longer)];
         fixture.client.admin().alter_configs(&cluster, &change, false).await.expect("the change");
         sleep(Duration::from_secs(1)).await;
         let visits = fixture.visits() - before;

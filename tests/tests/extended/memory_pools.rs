@@ -40,8 +40,8 @@ struct Fixture {
 impl Fixture {
     /// Starts a broker whose topic has this many records of 500 KB.
     async fn start(records: usize, settings: &[(&str, &str)]) -> Self {
-        let (http, mut sasl) =
-            (SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())), String::new());
+        let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+        let mut sasl = String::new();
         let broker = Sapwood::start_with(|properties| {
             sasl = add(properties, "SASL_PLAINTEXT");
             let users = format!("{MODULE} user_ada=\"secret\";");
@@ -470,7 +470,8 @@ async fn an_unsent_response_does_not_keep_a_deleted_segment() {
         maps.expect("the maps").contains("logs-0/00000000000000000000.log")
     };
     // The broker maps a segment only after many appends.
-    let (mut ada, record) = (it.ada(), one_record_of(LOGS, &[b'x'; 2000], 30_000).with_acks(1));
+    let mut ada = it.ada();
+    let record = one_record_of(LOGS, &[b'x'; 2000], 30_000).with_acks(1);
     for _ in 0..APPENDS {
         assert_eq!(ada.call(9, &record).responses[0].partition_responses[0].error_code, 0);
     }

@@ -18,7 +18,8 @@ fn the_group_of_the_service_can_read_the_files_of_a_broker_but_no_other_secrets(
     const SERVICE: u32 = 10_001;
     let dir = tempfile::tempdir().expect("a directory");
     chown(dir.path(), Some(SERVICE), None).expect("this test needs root");
-    let (folder, program) = (dir.path().join("safe"), dir.path().join("sapwood"));
+    let folder = dir.path().join("safe");
+    let program = dir.path().join("sapwood");
     sapwood(&format!("server secure {} --group {SERVICE}", text(&folder)));
     ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
         .expect("a copy");

@@ -69,7 +69,8 @@ fn writing_plan() -> Plan {
 
 /// Returns the monitor of a run with one lane, whose measurements the test provides.
 fn monitor(plan: &Plan) -> RunMonitor<'_> {
-    let (control, (done, _)) = (Arc::default(), mpsc::channel(1));
+    let control = Arc::default();
+    let (done, _) = mpsc::channel(1);
     let reading = plan.reading.as_ref().expect("the plan has readers");
     let (lanes, verifiers) = reader::lanes(plan, reading, &BTreeMap::new(), &control);
     let lanes = lanes.into_iter().map(|lane| lane.start(done.clone()).expect("a thread"));

@@ -173,7 +173,8 @@ impl Run {
         output: &mut Output,
     ) -> Result<Progress, JavaException> {
         let mut done = Progress::new();
-        let (mut reported, mut last_received) = (done, done.at);
+        let mut reported = done;
+        let mut last_received = done.at;
         let timeout = Duration::from_millis(self.timeout_ms);
         while done.count < self.wanted && last_received.elapsed() <= timeout {
             let records = consumer.poll(POLL).await?;
@@ -209,12 +210,14 @@ async fn consume(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     let config = properties(parsed)?;
     let joins = Joins::new();
     let mut consumer = subscribed(parsed, &config, &joins)?;
-    let (started, started_ms) = (clock::now(), clock::wall_ms());
+    let started = clock::now();
+    let started_ms = clock::wall_ms();
     let done = run.read(&mut consumer, &joins, output).await?;
     if done.count < run.wanted {
         output.line(run.timeout_warning());
     }
-    let (took, ended_ms) = (started.elapsed(), clock::wall_ms());
+    let took = started.elapsed();
+    let ended_ms = clock::wall_ms();
     let joined = joins.0.lock().total;
     consumer.close().await?;
     if !run.is_detailed {
@@ -243,7 +246,8 @@ fn subscribed(parsed: &Parsed, config: &Properties, joins: &Joins) -> Result<Con
 }
 
 fn progress(pattern: &str, from: Progress, to: Progress, joins: &Joins) -> String {
-    let (span, joined) = (to.at - from.at, joins.0.lock().round);
+    let span = to.at - from.at;
+    let joined = joins.0.lock().round;
     let fetching = span.saturating_sub(joined);
     let megabytes = (to.bytes - from.bytes) as f64 / MB;
     let count = (to.count - from.count) as f64;
@@ -268,7 +272,8 @@ fn progress(pattern: &str, from: Progress, to: Progress, joins: &Joins) -> Strin
 fn total(dates: &[String; 2], done: Progress, span: Duration, joined: Duration) -> String {
     let [from, to] = dates;
     let fetching = span.saturating_sub(joined);
-    let (megabytes, count) = (done.bytes as f64 / MB, done.count as f64);
+    let megabytes = done.bytes as f64 / MB;
+    let count = done.count as f64;
     format!(
         "{from}, {to}, {megabytes:.4}, {}, {}, {}, {}, {}, {}, {}",
         rate(megabytes, span),

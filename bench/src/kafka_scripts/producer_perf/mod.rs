@@ -163,7 +163,8 @@ impl Load {
             ));
             output.flush();
         }
-        let (warmup, interval) = (self.warmup, self.interval_ms);
+        let warmup = self.warmup;
+        let interval = self.interval_ms;
         let metrics = self.metrics;
         let (sent, settled) = mpsc::channel(UNSETTLED_MAX);
         let (done, stats) =
@@ -221,7 +222,8 @@ async fn settle(
     output: &mut Output,
 ) -> (Stats, Option<Stats>) {
     let mut all = Stats::new(interval_ms, "");
-    let (mut steady, mut number) = (None, 0);
+    let mut steady = None;
+    let mut number = 0;
     while let Some(Sent { at, bytes, delivery }) = sent.recv().await {
         if warmup > 0 && number == warmup {
             steady = Some(Stats::new(interval_ms, " steady state"));

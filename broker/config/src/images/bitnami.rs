@@ -337,7 +337,8 @@ fn clients(image: &mut Translation<'_>, has_own: bool) -> Vec<User> {
     let split = |list: &str| -> Vec<String> {
         list.split([',', ';', ' ']).filter(|one| !one.is_empty()).map(str::to_owned).collect()
     };
-    let (names, passwords) = (split(names.as_deref().unwrap_or("user")), split(&passwords));
+    let names = split(names.as_deref().unwrap_or("user"));
+    let passwords = split(&passwords);
     if names.len() != passwords.len() {
         let why = format!("it has {} passwords for {} users", passwords.len(), names.len());
         let remedy = "Give one password for each user in KAFKA_CLIENT_USERS";

@@ -87,7 +87,8 @@ fn mounts(image: &Translation<'_>) -> Vec<PathBuf> {
 fn unwritable(dir: &Path) -> Option<Problem> {
     let (existing, info) = dir.ancestors().find_map(|dir| Some((dir, dir.metadata().ok()?)))?;
     (access(existing, Access::WRITE_OK) == Err(Errno::ACCESS)).then(|| {
-        let (user, owner) = (rustix::process::geteuid().as_raw(), info.uid());
+        let user = rustix::process::geteuid().as_raw();
+        let owner = info.uid();
         Problem::error(
             format!("the broker cannot write to {}", dir.display()),
             format!("it runs as user {user}, but {} belongs to user {owner}", existing.display()),

@@ -106,7 +106,8 @@ fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
 /// Returns the entries of each section. `None` if the syntax is invalid.
 fn parse(text: &str) -> Option<BTreeMap<String, Vec<Jaas>>> {
     let mut sections = BTreeMap::new();
-    let (mut rest, mut pending) = (text, String::new());
+    let mut rest = text;
+    let mut pending = String::new();
     let mut open: Option<(String, Vec<_>)> = None;
     while let Some(first) = rest.chars().next() {
         let (token, after) = rest.split_at(token_length(rest)?);

@@ -64,7 +64,8 @@ fn replace_agent(image: &mut Translation<'_>, option: &str, variable: &str) {
 /// Parses the exporter's arguments, `[HOST:]PORT:FILE`.
 fn address_and_file(arguments: &str) -> Option<(HostPort, &str)> {
     arguments.match_indices(':').find_map(|(at, _)| {
-        let (address, file) = (&arguments[..at], &arguments[at + 1..]);
+        let address = &arguments[..at];
+        let file = &arguments[at + 1..];
         let everywhere = address.parse::<u16>().map(|port| HostPort { host: String::new(), port });
         let address = everywhere.or_else(|_| HostPort::parse(address)).ok()?;
         Some((address, file))

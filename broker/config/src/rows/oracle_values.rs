@@ -66,7 +66,8 @@ fn kafka_values() -> impl Iterator<Item = (&'static str, &'static str, &'static 
     lines.filter(|line| !line.starts_with('#')).flat_map(|line| {
         let mut columns = line.split('\t');
         let mut next = || columns.next().expect("an owner and a key");
-        let (owner, key) = (next(), next());
+        let owner = next();
+        let key = next();
         columns.map(move |value| (owner, key, value.trim_matches('"')))
     })
 }

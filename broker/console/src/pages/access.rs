@@ -20,8 +20,9 @@ const ROWS_MAX: usize = 1000;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let inquiry = context.inquire().await?;
-    let (admin, any, part) =
-        (&inquiry.admin, AclFilter::default(), context.fields.text("q").trim());
+    let admin = &inquiry.admin;
+    let any = AclFilter::default();
+    let part = context.fields.text("q").trim();
     let (all_users, all_acls, all_quotas) = Box::pin(join3(
         inquiry.call(admin.describe_users(&[])),
         inquiry.call(admin.describe_acls(&any)),

@@ -18,8 +18,10 @@ use crate::sessions;
 const TOPICS_MAX: usize = 3;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let (inquiry, fields) = (context.inquire().await?, &context.fields);
-    let (part, wants_all) = (fields.text("q").trim(), fields.get("all").is_some());
+    let inquiry = context.inquire().await?;
+    let fields = &context.fields;
+    let part = fields.text("q").trim();
+    let wants_all = fields.get("all").is_some();
     let mut all = of_topic(&inquiry, fields.get("topic").map(str::trim)).await;
     all.retain(|it| {
         (wants_all || it.is_notable())

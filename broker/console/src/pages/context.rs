@@ -57,7 +57,8 @@ impl FromRequestParts<Console> for PageContext {
         let sent = parts.extensions.remove::<Fields>();
         let has_failed = sent.is_some();
         fields.extend(sent.unwrap_or_default());
-        let (console, broker) = (console.clone(), Arc::clone(broker));
+        let console = console.clone();
+        let broker = Arc::clone(broker);
         let is_reader = parts.extensions.get::<Reader>().is_some();
         Ok(Self { console, broker, user, allowance, mode, fields, has_failed, is_reader })
     }

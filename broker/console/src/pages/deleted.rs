@@ -60,7 +60,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 
 pub(super) async fn undelete(form: Form) -> Redirect {
     let change = async {
-        let (name, wanted) = (form.fields.text("name").trim(), form.fields.text("id"));
+        let name = form.fields.text("name").trim();
+        let wanted = form.fields.text("id");
         let id = form
             .admin
             .deleted_topics()

@@ -60,7 +60,8 @@ pub(super) async fn page(
         answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters),
         answers::<Vec<Notice>>(broker, &Question::Notices)
     );
-    let (requests, notices) = (requests.concat(), notices.concat());
+    let requests = requests.concat();
+    let notices = notices.concat();
     let requests = index(&requests);
     let (events, since, copied_from) = {
         let events = console.observer.events.lock();
@@ -224,7 +225,8 @@ const fn of_broker(change: BrokerChange) -> &'static str {
 }
 
 fn of_partitions(change: PartitionChange, number: usize) -> (&'static str, bool, String) {
-    let (some, their) = (count(number, "partition"), agree(number, "its", "their"));
+    let some = count(number, "partition");
+    let their = agree(number, "its", "their");
     match change {
         PartitionChange::LeaderMoved(from) => {
             ("leader", false, format!("The leadership of {some} moved away from broker {from}"))
@@ -248,7 +250,8 @@ fn of_partitions(change: PartitionChange, number: usize) -> (&'static str, bool,
 
 /// Names the owner of a configuration, and says whether the viewer may see its values. Returns `None` if it may not be named.
 fn owner(resource: &ConfigResource, viewer: &Viewer) -> Option<(String, bool)> {
-    let (name, cluster) = (&*resource.name, (ResourceType::Cluster, CLUSTER_NAME));
+    let name = &*resource.name;
+    let cluster = (ResourceType::Cluster, CLUSTER_NAME);
     let (owner, (guarded, guarded_name)) = match resource.kind {
         ResourceKind::Topic => (format!("topic {name}"), (ResourceType::Topic, name)),
         ResourceKind::Group => (format!("group {name}"), (ResourceType::Group, name)),

@@ -100,7 +100,8 @@ fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
         advice = quorum_advice("node", &ids, &down);
     }
     if !down.is_empty() {
-        let (noun, verb) = (agree(down.len(), "Node", "Nodes"), agree(down.len(), "does", "do"));
+        let noun = agree(down.len(), "Node", "Nodes");
+        let verb = agree(down.len(), "does", "do");
         effects.push(format!("{noun} {} {verb} not accept connections.", list(&down, "and")));
     }
     let cause = "This broker is waiting for a majority of the controllers.".to_owned();

@@ -64,7 +64,8 @@ impl FromRequest<Console> for Form {
             let why = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
             return Err(PageError(StatusCode::PAYLOAD_TOO_LARGE, why));
         };
-        let (fields, user) = (Fields::parse(&body), &context.user);
+        let fields = Fields::parse(&body);
+        let user = &context.user;
         let refused = match context.mode {
             Mode::ReadOnly(why) | Mode::Closed(why) => Some(why),
             _ if is_cross_site(&parts.headers) => Some("The form was sent from another site."),

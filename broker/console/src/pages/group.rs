@@ -202,7 +202,8 @@ fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
     };
     let body = html! {
         @for position in shown {
-            @let (topic, index) = (&position.partition.topic, position.partition.partition);
+            @let topic = &position.partition.topic;
+            @let index = position.partition.partition;
             tr {
                 td.name { a href={ "/topics/" (topic) } { (topic) } }
                 td.number { (index) }

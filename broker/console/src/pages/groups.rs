@@ -60,7 +60,8 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
     };
     let body = html! {
         @for group in groups {
-            @let (description, topics) = (&group.description, group.used_topics());
+            @let description = &group.description;
+            @let topics = group.used_topics();
             @let backlog = Backlog::worst(&group.backlogs);
             tr {
                 td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } @if description.is_share() || description.protocol_type == "streams" { " " span.state { (description.group_type.name()) } } }

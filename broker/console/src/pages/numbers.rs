@@ -41,7 +41,9 @@ pub(super) fn per_second(rate: f32) -> String {
 /// Formats a duration in its two largest units. The second one is left out if it is zero.
 pub(super) fn duration(time: Duration) -> String {
     let seconds = time.as_secs();
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds} s"),
         (0, 0, minutes) if seconds.is_multiple_of(60) => format!("{minutes} min"),

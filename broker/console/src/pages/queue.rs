@@ -26,8 +26,8 @@ pub(super) async fn section(
     address: &str,
 ) -> Markup {
     let name = &group.description.group;
-    let (request, resource) =
-        (DescribeQueues { group: name.clone() }, [Resource::Group(name.clone())]);
+    let request = DescribeQueues { group: name.clone() };
+    let resource = [Resource::Group(name.clone())];
     let (records, settings) = join(
         inquiry.ask_all(&request, "describe the records of a share group"),
         inquiry.call(inquiry.admin.describe_configs(&resource)),

@@ -84,7 +84,8 @@ async fn plan(
     group: &GroupLag,
     fields: &Fields,
 ) -> Result<Vec<Step>, Error> {
-    let (view, only) = (inquiry.cluster().view(), fields.number("partition")?.map(PartitionIndex));
+    let view = inquiry.cluster().view();
+    let only = fields.number("partition")?.map(PartitionIndex);
     let mut topics = group.topics();
     topics.retain(|topic| fields.get("topic").is_none_or(|wanted| wanted == topic.as_str()));
     let topics = topics.into_iter().filter_map(|topic| view.topics.get(topic));

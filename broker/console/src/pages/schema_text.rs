@@ -51,7 +51,8 @@ impl Text {
 /// Renders the changed lines, with a few lines around them.
 fn changes(lines: &[Line]) -> Markup {
     let count = |change| lines.iter().filter(|line| line.change == change).count();
-    let (added, removed) = (count(Change::Added), count(Change::Removed));
+    let added = count(Change::Added);
+    let removed = count(Change::Removed);
     if added + removed == 0 {
         return html! { p { "The texts are the same." } };
     }

@@ -107,7 +107,8 @@ impl Stream {
         let held_back = extents.held_back(&inquiry).await;
         let stretches = extents.narrow(&inquiry, fields, &search).await?;
         let cluster = sessions::for_searching(&context.broker, &context.user);
-        let (schemas, user) = (&inquiry.schemas, &context.allowance);
+        let schemas = &inquiry.schemas;
+        let user = &context.allowance;
         let mut scan = Scan::new(Arc::clone(&search), goal, cluster, schemas, user, stretches);
         scan.chart_range(now);
         Ok(Self {

@@ -66,7 +66,8 @@ pub(super) async fn send(Path(name): Path<String>, form: Form) -> Redirect {
 }
 
 fn record(topic: &TopicName, fields: &Fields) -> Result<Record, Error> {
-    let (key, text) = (fields.text("key"), fields.text("value"));
+    let key = fields.text("key");
+    let text = fields.text("value");
     let value = match fields.text("format") {
         "null" => None,
         "hex" => Some(from_hex(text)?),

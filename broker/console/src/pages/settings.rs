@@ -101,8 +101,10 @@ async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: 
 }
 
 pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError> {
-    let (inquiry, id) = (context.inquire().await?, broker(&context.fields)?);
-    let (image, here) = (context.broker.image(), context.broker.node_id());
+    let inquiry = context.inquire().await?;
+    let id = broker(&context.fields)?;
+    let image = context.broker.image();
+    let here = context.broker.node_id();
     let example = image.brokers().active().map(|one| one.id).min_by_key(|id| *id != here);
     let entries = match id {
         Some(_) => describe(&inquiry, id).await,

@@ -130,7 +130,8 @@ async fn versions(
                     @if is_shown {
                         span.state { "shown" }
                     } @else {
-                        @let (old, new) = (number.min(shown.version), number.max(shown.version));
+                        @let old = number.min(shown.version);
+                        @let new = number.max(shown.version);
                         a href={ (here) "?version=" (new) "&against=" (old) } { "From " (old) " to " (new) }
                     }
                 }

@@ -37,7 +37,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 /// Renders a page of the subjects that match the search.
 async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup, PageError> {
     let part = context.fields.text("q").trim();
-    let (wanted, payer) = (part.to_owned(), context.allowance.clone());
+    let wanted = part.to_owned();
+    let payer = context.allowance.clone();
     let narrow = move || {
         let reservation =
             payer.try_reserve(subjects.iter().map(|it| size_of_val(it) + it.len()).sum())?;

@@ -91,7 +91,8 @@ pub(super) fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential
 impl Tail {
     /// Returns the records since the positions, and advances the positions to the end.
     async fn read(&mut self) -> Result<Update, PageError> {
-        let (inquiry, fields) = (self.context.inquire().await?, &self.context.fields);
+        let inquiry = self.context.inquire().await?;
+        let fields = &self.context.fields;
         let topic = inquiry.topic(&self.topic).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
         let Extents { mut stretches, has_gaps } = Extents::list(&inquiry, &topic, fields).await?;

@@ -123,7 +123,9 @@ fn retention(context: &PageContext, topic: &Topic) -> Markup {
         return Markup::default();
     }
     let config = context.broker.partitions().resolve_topic(&context.broker.image(), &topic.name);
-    let (policy, ms, bytes) = (&config.cleanup_policy, config.retention_ms, config.retention_bytes);
+    let policy = &config.cleanup_policy;
+    let ms = config.retention_ms;
+    let bytes = config.retention_bytes;
     let time = numbers::setting("retention.ms", ms, Some("milliseconds"));
     html! {
         (tile("Cleanup policy", match (policy.compact, policy.delete) {
@@ -142,7 +144,8 @@ fn retention(context: &PageContext, topic: &Topic) -> Markup {
 
 /// Draws the sum of the topic's traffic on all brokers.
 fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Markup {
-    let (mut histories, mut missing) = (Vec::new(), Vec::new());
+    let mut histories = Vec::new();
+    let mut missing = Vec::new();
     for (id, answer) in answers {
         match answer.given() {
             Some(history) => histories.push(history),

@@ -18,7 +18,8 @@ use crate::query::require_topic;
 
 /// Renders the forms that belong below the table of partitions.
 pub(super) fn partition_forms(context: &PageContext, topic: &Topic) -> Markup {
-    let (name, count) = (&topic.name, topic.partitions.len() as i64);
+    let name = &topic.name;
+    let count = topic.partitions.len() as i64;
     let add = html! {
         p.whole { "Partitions cannot be removed again, and new records may go to another partition than older ones with the same key." }
         (context.number("New total", "count", count + 1, &format!("more than {count}")))

@@ -69,7 +69,8 @@ pub(super) fn list(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Vec<TopicRow>
     }
     let visible = snapshot.image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
     let listed = visible.map(|topic| {
-        let (name, mut rates) = (topic.name.as_str(), Rates::default());
+        let name = topic.name.as_str();
+        let mut rates = Rates::default();
         snapshot.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
         let usages = || snapshot.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
         TopicRow {

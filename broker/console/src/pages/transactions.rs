@@ -47,8 +47,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 async fn open(inquiry: &ClusterQuery) -> Open {
     inquiry.check_coordinators(TopicName::TRANSACTION_STATE);
     let states = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(String::from).into();
-    let (admin, filter) =
-        (&inquiry.admin, TransactionFilter { states, ..TransactionFilter::default() });
+    let admin = &inquiry.admin;
+    let filter = TransactionFilter { states, ..TransactionFilter::default() };
     let lists =
         inquiry.reachable.iter().map(|id| admin.list_transactions_of(*id, &filter)).collect();
     let mut listed: Vec<_> = inquiry.get_all(lists).await.into_iter().flatten().collect();

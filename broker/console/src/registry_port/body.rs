@@ -28,7 +28,8 @@ pub(super) async fn read(body: Body, reserve: impl FnMut(usize) -> bool) -> Resu
 
 async fn collect(body: Body, mut reserve: impl FnMut(usize) -> bool) -> Result<Bytes, Refusal> {
     let mut chunks = body.into_data_stream();
-    let (mut kept, mut size) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut size = 0;
     while size <= SKIPPED_BYTES_MAX
         && let Some(chunk) = chunks.next().await
     {

@@ -108,7 +108,8 @@ impl RegistryPort {
         broker: Arc<OnceLock<Arc<Broker>>>,
         stopping: watch::Receiver<bool>,
     ) -> Self {
-        let (address, state) = (port.address, Arc::new(state));
+        let address = port.address;
+        let state = Arc::new(state);
         let router = Router::new().fallback(respond).with_state(Arc::clone(&state));
         Site { router, limits: LIMITS, broker, stopping }.serve(port, tls);
         Self { address, state }
@@ -142,7 +143,8 @@ async fn respond(
 
 impl HandlerState {
     async fn answer(&self, from: &Visitor, request: Request) -> Result<RegistryReply, Refusal> {
-        let (method, headers) = (request.method(), request.headers());
+        let method = request.method();
+        let headers = request.headers();
         if !self.hosts.serves(headers) {
             let host = headers.get(header::HOST).map(|host| host.as_bytes()).unwrap_or_default();
             let host =

@@ -48,7 +48,8 @@ impl Controller {
         let delete = |filter: AclFilter| {
             let found = draft.image().acls().matching(&filter);
             for (pattern, entry) in &found {
-                let (pattern, entry) = (pattern.clone(), entry.clone());
+                let pattern = pattern.clone();
+                let entry = entry.clone();
                 draft.add(AclRecord { pattern, entry, is_present: false });
             }
             found

@@ -113,7 +113,8 @@ impl Controller {
             return Ok(before.epoch);
         }
         let log_dirs = request.log_dirs.clone();
-        let (id, epoch) = (request.id, draft.image().brokers().last_epoch() + 1);
+        let id = request.id;
+        let epoch = draft.image().brokers().last_epoch() + 1;
         draft.add(BrokerRecord {
             id,
             epoch,
@@ -139,7 +140,8 @@ impl Controller {
         request: &RegisterBroker,
         draft: &Draft,
     ) -> Result<(), ApiError> {
-        let (ours, theirs) = (draft.image().cluster_id(), request.cluster_id.as_deref());
+        let ours = draft.image().cluster_id();
+        let theirs = request.cluster_id.as_deref();
         if theirs.is_some() && ours != theirs {
             let message = format!(
                 "broker {} belongs to cluster {}, but this is cluster {}",
@@ -308,7 +310,9 @@ fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
     if next == Status::of(broker) {
         return;
     }
-    let (id, epoch, Status { fenced, shutting_down, read_only }) = (broker.id, broker.epoch, next);
+    let id = broker.id;
+    let epoch = broker.epoch;
+    let Status { fenced, shutting_down, read_only } = next;
     draft.add(BrokerChangeRecord { id, epoch, fenced, shutting_down, read_only });
     settle(ClusterEvent::StatusChanged(broker.id), draft);
 }

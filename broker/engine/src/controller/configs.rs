@@ -212,7 +212,8 @@ fn set(resource: &ConfigResource, key: &Arc<str>, value: Option<Arc<str>>, draft
 }
 
 fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), ApiError> {
-    let (image, name) = (draft.image(), &*resource.name);
+    let image = draft.image();
+    let name = &*resource.name;
     let refuse = |code, message: String| Err(ApiError::new(code, message));
     match resource.kind {
         ResourceKind::Broker if name.is_empty() => Ok(()),

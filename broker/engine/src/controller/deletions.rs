@@ -130,8 +130,10 @@ impl Controller {
             let message = "topic deletion is disabled: delete.topic.enable is false";
             return Err(ApiError::new(ErrorCode::TopicDeletionDisabled, message));
         }
-        let (topic, image) = (topics::find(topic, draft)?, draft.image());
-        let (name, id) = (topic.name.clone(), topic.id);
+        let topic = topics::find(topic, draft)?;
+        let image = draft.image();
+        let name = topic.name.clone();
+        let id = topic.id;
         links::check_deletable(topic, image)?;
         super::check_not_registry_topic(&name, "delete the topic", image)?;
         // A copy gets its settings from the link's source, so an operator could not remove its protection here.

@@ -113,7 +113,8 @@ impl Draft {
         validate_only: bool,
         decide: impl FnOnce(&mut Self) -> Result<T, E>,
     ) -> Result<T, E> {
-        let (image, length) = (self.image.clone(), self.records.len());
+        let image = self.image.clone();
+        let length = self.records.len();
         let outcome = decide(self);
         if validate_only || outcome.is_err() {
             self.image = image;

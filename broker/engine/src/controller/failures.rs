@@ -182,7 +182,8 @@ pub(super) fn expire_reports(now: Now, draft: &mut Draft) {
 }
 
 fn replace_report(id: NodeId, report: Option<Report>, draft: &mut Draft) {
-    let (before, report) = (draft.conditions.reports.remove(&id), report.map(Arc::new));
+    let before = draft.conditions.reports.remove(&id);
+    let report = report.map(Arc::new);
     draft.conditions.reports.extend(report.clone().map(|report| (id, report)));
     let keys = before.iter().chain(&report).flat_map(|one| one.partitions.keys().copied());
     settle_each(keys.collect::<BTreeSet<_>>(), ClusterEvent::Reported(id), draft);

@@ -104,7 +104,8 @@ impl Controller {
             switch_offsets: Vec::new(),
             stopped: None,
         };
-        let (mut copied, mut total) = (CopiedTopics::default(), 0);
+        let mut copied = CopiedTopics::default();
+        let mut total = 0;
         for source in &request.topics {
             let is_new = draft.image().topic(&source.name).is_none();
             let is_copy =
@@ -222,7 +223,8 @@ impl Controller {
             |draft: &Draft| draft.image().configs().of(&resource).cloned().unwrap_or_default();
         let before = held(draft);
         let mut report = |refusal: ApiError| {
-            let (name, why) = (&source.name, refusal.message);
+            let name = &source.name;
+            let why = refusal.message;
             copied.problems.push(format!("a setting of topic {name} is not copied: {why}"));
         };
         let consistent = draft.attempt(false, |draft| {

@@ -109,7 +109,8 @@ structs! {
 
 pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
     let PutLink { spec, source_cluster_id, is_new } = request;
-    let (image, name) = (draft.image(), Arc::<str>::from(spec.name.as_str()));
+    let image = draft.image();
+    let name = Arc::<str>::from(spec.name.as_str());
     check_level(draft, "links")?;
     if is_new {
         check_new(&name, image)?;
@@ -182,7 +183,8 @@ pub fn check_can_switch(name: &str, image: &Image) -> Result<(), ApiError> {
 }
 
 pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiError> {
-    let (image, name) = (draft.image().clone(), request.link.spec.name.as_str());
+    let image = draft.image().clone();
+    let name = request.link.spec.name.as_str();
     request.link.check_current(&image)?;
     draft.add(LinkRecord { name: name.into(), link: None });
     let copies = linked_topics(name, &image).filter(|(_, linked)| linked.state.is_copy());

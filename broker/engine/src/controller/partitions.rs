@@ -122,7 +122,8 @@ impl Controller {
                 assignments.clone()
             }
             None => {
-                let (copies, is_internal) = (topic.replication_factor(), topic.name.is_internal());
+                let copies = topic.replication_factor();
+                let is_internal = topic.name.is_internal();
                 let wanted = placement::Request {
                     topic: topic.id,
                     first,
@@ -154,7 +155,8 @@ impl Controller {
 
 fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usize, ApiError> {
     check_may_grow(&topic.name)?;
-    let (has, wanted) = (topic.partitions.len(), request.count);
+    let has = topic.partitions.len();
+    let wanted = request.count;
     let more = usize::try_from(wanted).ok().and_then(|wanted| wanted.checked_sub(has));
     more.filter(|more| *more > 0).ok_or_else(|| {
         let message = format!(

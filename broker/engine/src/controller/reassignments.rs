@@ -95,7 +95,8 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         let outdated = |why| Err(ApiError::new(ErrorCode::ReassignmentInProgress, why));
-        let (image, cordoned) = (draft.image().clone(), self.cordoned(draft));
+        let image = draft.image().clone();
+        let cordoned = self.cordoned(draft);
         if image.topics().census().has(Anomaly::Reassigning) {
             return outdated("another reassignment is in progress".to_owned());
         }
@@ -178,8 +179,8 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     else {
         return Ok(());
     };
-    let (has, gets) =
-        (without(&partition.replicas, &partition.reassignment.removing).len(), target.len());
+    let has = without(&partition.replicas, &partition.reassignment.removing).len();
+    let gets = target.len();
     match has == gets {
         true => Ok(()),
         false => Err(ApiError::new(
@@ -221,7 +222,8 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let leaves = |id: &NodeId| !target.contains(id) && stays(id);
     let removing: Vec<NodeId> = partition.replicas.iter().copied().filter(leaves).collect();
     let replicas = [target, removing.clone()].concat();
-    let (adding, isr) = (without(&replicas, &settled), &partition.isr);
+    let adding = without(&replicas, &settled);
+    let isr = &partition.isr;
     let reassignment = Reassignment { adding: adding.into(), removing: removing.into() };
     let leader = next_leadership(partition, &replicas, isr, draft);
     let has_new_epoch = leader.is_some() && !reassignment.removing.is_empty();

@@ -75,7 +75,8 @@ pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Resu
         check_feature(draft.image())?;
     }
     for &RemoteProposal { partition: key, leader_epoch, update } in &request.proposals {
-        let (image, (topic_id, partition)) = (draft.image(), key);
+        let image = draft.image();
+        let (topic_id, partition) = key;
         let Some(topic) = image.topics().by_id(topic_id) else { continue };
         if topic.partition(partition).is_none_or(|it| it.leader_epoch != leader_epoch) {
             continue;

@@ -88,7 +88,8 @@ impl<M: PartitionMachine> Host<M> {
             }
             records.iter().for_each(|record| self.machine.apply(record));
         }
-        let (end, deadline) = (partition.offsets().end, now.instant.after(self.reply_timeout));
+        let end = partition.offsets().end;
+        let deadline = now.instant.after(self.reply_timeout);
         for (release, output) in outputs {
             match release {
                 Release::Now => released.push(output),
@@ -194,7 +195,9 @@ fn batches(
 ) -> Vec<RecordBatch> {
     let begin = || BatchBuilder::new(options);
     let finish = |batch: BatchBuilder| batch.build(Offset::ZERO).expect("it has a record");
-    let (mut done, mut batch, mut is_empty) = (Vec::new(), begin(), true);
+    let mut done = Vec::new();
+    let mut batch = begin();
+    let mut is_empty = true;
     for Encoded { key, value } in records {
         let bytes = key.len() + value.as_ref().map_or(0, |value| value.len()) + RECORD_OVERHEAD;
         if !is_empty && batch.size_in_bytes() + bytes > bytes_max {

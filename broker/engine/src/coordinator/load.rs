@@ -104,10 +104,12 @@ impl<M: PartitionMachine> Loader<M> {
             read => Bytes::from(read?.concat()),
         };
         let damaged = || io::Error::new(ErrorKind::InvalidData, "a batch is damaged");
-        let (mut next, mut left) = (self.from, bytes.len());
+        let mut next = self.from;
+        let mut left = bytes.len();
         for batch in batches(bytes) {
             let batch = batch.map_err(|_| damaged())?;
-            let (header, is_intact) = (batch.header(), batch.verify_crc().is_ok());
+            let header = batch.header();
+            let is_intact = batch.verify_crc().is_ok();
             let fits = header
                 .checked_last_offset()
                 .is_some_and(|last| (next..self.segment_end).contains(&last));

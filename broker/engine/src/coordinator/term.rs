@@ -164,7 +164,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             Ok(loader) => {
                 let counts = loader.counts();
                 if counts.unreadable + counts.unknown > 0 {
-                    let (unreadable, unknown) = (counts.unreadable, counts.unknown);
+                    let unreadable = counts.unreadable;
+                    let unknown = counts.unknown;
                     warn!(%partition, unreadable, unknown, "skipped unreadable records, or records of an unknown kind");
                 }
                 if counts.records > 0 {

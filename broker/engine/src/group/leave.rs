@@ -21,7 +21,8 @@ impl ClassicGroup {
         if let Some(first) = gone().next() {
             // Log one line for all members: an administrator may remove thousands at once.
             let LeftMember { member_id, instance_id, .. } = first;
-            let (members, reason) = (gone().count(), reason.as_deref().unwrap_or("none given"));
+            let members = gone().count();
+            let reason = reason.as_deref().unwrap_or("none given");
             tracing::info!(group = %self.id, members, first = %member_id, ?instance_id, reason, "members left the group");
         }
         if gone().next().is_some() && self.state != GroupState::Empty {

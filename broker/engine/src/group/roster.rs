@@ -118,7 +118,8 @@ impl<K: Kind> Entry<K> {
         value: Option<&Bytes>,
     ) -> Result<Option<(GroupId, Self)>, FieldError> {
         // A decoded string would keep the whole chunk of the log in memory.
-        let (kind, value) = (key.version(), || value.map(|bytes| Bytes::copy_from_slice(bytes)));
+        let kind = key.version();
+        let value = || value.map(|bytes| Bytes::copy_from_slice(bytes));
         if [K::Member::KIND, K::Target::KIND, K::Current::KIND].contains(&kind) {
             let MemberKey { group_id, member_id } = key.read()?;
             let id = MemberId::new(&member_id);
@@ -171,7 +172,8 @@ impl<K: Kind> Roster<K> {
             Entry::Work(value) => self.work.clone_from(value),
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
             Entry::Member(id, value) => {
-                let (old, new) = (self.members.get(id).map(Arc::as_ref), value.as_ref());
+                let old = self.members.get(id).map(Arc::as_ref);
+                let new = value.as_ref();
                 self.items = self.items + new.map_or(0, K::items) - old.map_or(0, K::items);
                 self.instances.replace(id, old.and_then(K::instance), new.and_then(K::instance));
                 put(&mut self.members, id, new.map(K::kept).map(Arc::new));

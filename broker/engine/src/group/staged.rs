@@ -79,7 +79,8 @@ impl Staged {
 
     fn take(&mut self, (group, topic, partition): &Position, producer: ProducerId) -> Value {
         const IS_THERE: &str = "every staged position of a transaction has a value";
-        let (partitions, key) = (self.groups.get_mut(group), (topic.clone(), *partition));
+        let partitions = self.groups.get_mut(group);
+        let key = (topic.clone(), *partition);
         let partitions = partitions.expect(IS_THERE);
         let waiting = partitions.get_mut(&key).expect(IS_THERE);
         let value = waiting.remove(&producer).expect(IS_THERE);

@@ -117,7 +117,8 @@ impl Stored {
         partition: PartitionIndex,
         value: Option<&CommittedOffset>,
     ) {
-        let (mut had_topic, mut has_topic) = (false, false);
+        let mut had_topic = false;
+        let mut has_topic = false;
         self.change(group, |group| {
             had_topic = group.offsets.contains_key(topic);
             match value {

@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn it_agrees_with_a_tree_and_begins_without_spare_room() {
-        let (mut map, mut tree) = (SmallMap::default(), BTreeMap::new());
+        let mut map = SmallMap::default();
+        let mut tree = BTreeMap::new();
         for step in 0..200_usize {
             let key = step * 7 % 11;
             if step % 3 == 2 {

@@ -65,7 +65,8 @@ impl PatternFilter {
     }
 
     fn matches(self, name: &str, pattern: &ResourcePattern) -> bool {
-        let (is_same, found) = (*pattern.name == *name, &*pattern.name);
+        let is_same = *pattern.name == *name;
+        let found = &*pattern.name;
         match (self, pattern.pattern) {
             (Self::Any, _)
             | (Self::Literal, PatternType::Literal)

@@ -78,7 +78,8 @@ impl Diff {
 }
 
 fn topics(old: &Image, new: &Image) -> Vec<TopicDiff> {
-    let (old, new) = (old.topics().map(), new.topics().map());
+    let old = old.topics().map();
+    let new = new.topics().map();
     let mut diffs = Vec::new();
     for change in new.changes(old, Arc::ptr_eq) {
         match change {
@@ -125,7 +126,8 @@ fn configs(old: &Image, new: &Image) -> Vec<ConfigResource> {
 }
 
 fn brokers(old: &Image, new: &Image) -> Vec<NodeId> {
-    let (old, new) = (old.brokers().map(), new.brokers().map());
+    let old = old.brokers().map();
+    let new = new.brokers().map();
     if Arc::ptr_eq(old, new) {
         return Vec::new();
     }

@@ -28,7 +28,8 @@ pub fn choose<'a>(
     let mut queues = Vec::from_iter(tenants.into_values());
     let totals = queues.iter().map(|queue| queue.iter().map(|(_, amount)| amount).sum::<u64>());
     let mut largest: BinaryHeap<_> = totals.zip(0_usize..).collect();
-    let (mut chosen, mut freed) = (Vec::new(), 0);
+    let mut chosen = Vec::new();
+    let mut freed = 0;
     while let Some((total, tenant)) = largest.pop().filter(|_| freed < excess) {
         if let Some((topic, amount)) = queues[tenant].pop_front() {
             chosen.push((topic, amount));
@@ -128,8 +129,8 @@ mod tests {
     fn trash_of(deletions: impl IntoIterator<Item = (&'static str, i32)>) -> Image {
         let mut image = Image::default();
         for (number, (user, partitions)) in (1..).zip(deletions) {
-            let (id, name) =
-                (TopicId(Uuid::from_u128(number)), TopicName::new(user).expect("a name"));
+            let id = TopicId(Uuid::from_u128(number));
+            let name = TopicName::new(user).expect("a name");
             image.fold(&TopicRecord { id, name }.into());
             for index in (0..partitions).map(PartitionIndex) {
                 image.fold(&PartitionRecord::new(id, index, &[NodeId(1)], &[NodeId(1)]).into());

@@ -58,8 +58,11 @@ impl fmt::Display for LinkedItem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Acl((pattern, entry)) => {
-                let (who, resource, name) = (&entry.principal, pattern.resource, &pattern.name);
-                let (permission, operation) = (entry.permission, entry.operation);
+                let who = &entry.principal;
+                let resource = pattern.resource;
+                let name = &pattern.name;
+                let permission = entry.permission;
+                let operation = entry.operation;
                 write!(f, "the ACL of {who} for {resource} {name:?} ({permission} {operation})")
             }
             Self::Quota((entity, key)) => write!(f, "quota {} of {entity}", key.name()),

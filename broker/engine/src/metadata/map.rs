@@ -144,7 +144,8 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         if Arc::ptr_eq(&self.chunks, &old.chunks) {
             return Vec::new();
         }
-        let (mut before, mut after) = (Cursor::new(old), Cursor::new(self));
+        let mut before = Cursor::new(old);
+        let mut after = Cursor::new(self);
         let mut changes = Vec::new();
         loop {
             if before.shares_chunk_with(&after) {

@@ -30,7 +30,10 @@ impl QuotaEntity {
     pub fn from_parts<'a>(
         parts: impl IntoIterator<Item = (&'a str, EntityName)>,
     ) -> Result<Self, String> {
-        let (mut user, mut client_id, mut address, mut topic) = (None, None, None, None);
+        let mut user = None;
+        let mut client_id = None;
+        let mut address = None;
+        let mut topic = None;
         for (kind, named) in parts {
             let place = match kind {
                 USER => &mut user,

@@ -107,8 +107,9 @@ fn the_encoding_of_link_records_is_stable() {
 fn the_encoding_of_trash_records_is_stable() {
     use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TimestampMs, TopicName};
 
-    let (deleted_at, restored_at, name) =
-        (TimestampMs(2), TimestampMs(3), TopicName::new("t").expect("a name"));
+    let deleted_at = TimestampMs(2);
+    let restored_at = TimestampMs(3);
+    let name = TopicName::new("t").expect("a name");
     let restored = Restored { former_name: name.clone(), partitions: 4, deleted_at, restored_at };
     let state = TrashState {
         deleted_by: "u".into(),
@@ -119,7 +120,8 @@ fn the_encoding_of_trash_records_is_stable() {
         settled: LeaderEpoch(6),
         spares_records: true,
     };
-    let (producer, partitions) = (ProducerId(8), vec![PartitionIndex(1)]);
+    let producer = ProducerId(8);
+    let partitions = vec![PartitionIndex(1)];
     let marker = MissedMarker { producer, epoch: 9, bumps_epoch: true, commits: false, partitions };
     let records: [Record; 6] = [
         TrashTopicRecord { id: id(1), deleted_at }.into(),
@@ -158,7 +160,8 @@ fn the_encoding_of_remote_records_is_stable() {
         epoch_range: Some((epoch_range, LeaderEpoch(8))),
         generation,
     });
-    let (topic_id, partition) = (id(1), PartitionIndex(2));
+    let topic_id = id(1);
+    let partition = PartitionIndex(2);
     let remote_segments = DamagedItem::RemoteSegments(RemoteOffsetRange {
         partition: (topic_id, partition),
         epoch_range,

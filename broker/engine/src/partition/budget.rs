@@ -47,7 +47,8 @@ impl Capacity {
     fn marks(&self) -> [(u64, u64); 3] {
         let percent = self.used.saturating_add(self.free) / 100;
         let limit = percent * (100 - self.percent_max);
-        let (full, roomy) = (self.reserve + self.reserve / 4, self.reserve.saturating_mul(2));
+        let full = self.reserve + self.reserve / 4;
+        let roomy = self.reserve.saturating_mul(2);
         [
             (limit, limit + percent * RELIEF_PERCENT),
             (full.saturating_add(limit / 5), roomy.saturating_add(limit / 5 * 2)),
@@ -82,7 +83,8 @@ pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Of
         .enumerate()
         .filter_map(|(log, times)| Some(Reverse((times.pop()?, log, 0))))
         .collect();
-    let (mut starts, mut deleted) = (vec![None; logs.len()], 0_i64);
+    let mut starts = vec![None; logs.len()];
+    let mut deleted = 0_i64;
     while let Some(Reverse((_, log, index))) = heads.pop() {
         let segment: &SegmentSize = &logs[log][index];
         let after = deleted.saturating_add(segment.bytes);

@@ -275,7 +275,8 @@ mod tests {
     fn abandoned_entries_make_room_for_new_producers() {
         let mut deferred = DeferredBatches::default();
         let mut note = |id, now| {
-            let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
+            let producer = (ProducerId(id), ProducerEpoch(0));
+            let since = TimestampMs(now);
             deferred.record_one(
                 producer,
                 DeferredBatch { first: Sequence(0), since },

@@ -202,9 +202,13 @@ impl<W: Waiter> Partition<W> {
             }
             _ => self.leader()?.check_epoch(wanted.leader_epoch)?,
         }
-        let (offsets, is_sync_awaited) = (self.offsets(), self.is_sync_awaited());
+        let offsets = self.offsets();
+        let is_sync_awaited = self.is_sync_awaited();
         let nothing = |diverging| {
-            let (plan, remote, preferred_replica, aborted) = (None, None, None, None);
+            let plan = None;
+            let remote = None;
+            let preferred_replica = None;
+            let aborted = None;
             Fetched {
                 plan,
                 remote,
@@ -258,7 +262,9 @@ impl<W: Waiter> Partition<W> {
         let preferred_replica = replicas.readable_at(near, wanted.from);
         let preferred_replica =
             Some(preferred_replica.filter(|_| wanted.from >= offsets.local_start)?);
-        let (plan, diverging, aborted) = (None, None, None);
+        let plan = None;
+        let diverging = None;
+        let aborted = None;
         Some(Fetched {
             plan,
             remote: None,

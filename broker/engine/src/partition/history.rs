@@ -167,7 +167,8 @@ mod tests {
 
     /// Returns a remote segment of ten records, whose largest timestamp is a hundred times its end.
     fn remote_segment(first: i64) -> RemoteSegment {
-        let (end, youngest) = (Offset(first + 10), TimestampMs((first + 10) * 100));
+        let end = Offset(first + 10);
+        let youngest = TimestampMs((first + 10) * 100);
         RemoteSegment {
             epoch_range: EPOCH_RANGE,
             first: Offset(first),
@@ -215,7 +216,8 @@ mod tests {
 
     #[test]
     fn an_unknown_remote_segment_is_not_out_of_range() {
-        let (unlisted, missing) = (plan(&tiered(), 12), plan(&listed(&[0, 20, 30]), 12));
+        let unlisted = plan(&tiered(), 12);
+        let missing = plan(&listed(&[0, 20, 30]), 12);
         assert_eq!((unlisted.is_listed, unlisted.remote_segments), (false, vec![]));
         assert_eq!((missing.is_listed, missing.remote_segments), (true, vec![]));
     }

@@ -84,7 +84,8 @@ impl<W: Waiter> Partition<W> {
     /// Returns the leader's offsets that a follower is compared with.
     fn position(&self) -> Option<LeaderPosition> {
         let leader = self.leader().ok()?;
-        let (epoch_start, acknowledged) = (leader.epoch_start(), leader.acknowledged);
+        let epoch_start = leader.epoch_start();
+        let acknowledged = leader.acknowledged;
         let Offsets { local_start: start, end, high_watermark, .. } = self.offsets();
         Some(LeaderPosition { start, end, epoch_start, high_watermark, acknowledged })
     }

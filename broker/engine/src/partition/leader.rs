@@ -74,7 +74,8 @@ impl Leader {
             leadership;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
         let first_epoch = epoch;
-        let (eligible_synced, eligible_start) = (Offset::ZERO, Offset::ZERO);
+        let eligible_synced = Offset::ZERO;
+        let eligible_start = Offset::ZERO;
         Self {
             epoch,
             first_epoch,
@@ -289,7 +290,8 @@ mod tests {
     /// replica left the ISR.
     #[test]
     fn a_replica_that_becomes_eligible_still_limits_what_is_confirmed() {
-        let (mut leader, now) = (leader(0, 2, 2), Instant::default());
+        let mut leader = leader(0, 2, 2);
+        let now = Instant::default();
         let progress =
             crate::partition::Progress { end: Offset(9), synced: Offset(5), start: Offset(1) };
         leader.replicas.update_progress(NodeId(2), 0, progress, Offset(9), now);

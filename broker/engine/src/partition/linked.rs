@@ -81,7 +81,8 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the position of the copy, or `None` unless the partition [is linked](Self::is_linked).
     pub fn copy_position(&self) -> Option<CopyPosition> {
-        let (linked, leader_epoch) = (self.linked?, self.leader().ok()?.epoch());
+        let linked = self.linked?;
+        let leader_epoch = self.leader().ok()?.epoch();
         Some(CopyPosition {
             leader_epoch,
             end: self.log.end_offset(),
@@ -125,7 +126,8 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
     pub fn diverges_at(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
-        let (agreed, own_end) = (self.agreed_end(epoch, end), self.log.end_offset());
+        let agreed = self.agreed_end(epoch, end);
+        let own_end = self.log.end_offset();
         // Without local records, the ends of earlier epochs are unknown. The source lacks at least the last record.
         if self.log.start_offset() == own_end && epoch < self.last_record_epoch() {
             return Some(agreed.min(Offset(own_end.get() - 1)));
@@ -225,7 +227,8 @@ mod tests {
     fn batch(offset: i64, epoch: i32) -> RecordBatch {
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(TimestampMs(0), None, Some(b"x"), &[]);
-        let (base_offset, leader_epoch) = (Offset(offset), LeaderEpoch(epoch));
+        let base_offset = Offset(offset);
+        let leader_epoch = LeaderEpoch(epoch);
         let stamp = Stamp { base_offset, leader_epoch, log_append_time: None };
         batch.build(Offset::ZERO).expect("a batch").stamped(stamp).to_batch()
     }

@@ -55,7 +55,8 @@ impl<W: Waiter> Partition<W> {
     /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without the partition's lock.
     pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing, ErrorCode> {
         let leader = self.leader()?;
-        let (epoch, offsets) = (leader.epoch(), self.offsets());
+        let epoch = leader.epoch();
+        let offsets = self.offsets();
         // An earlier leader may have returned a higher end offset, and clients must never see the end offset decrease.
         let depends_on_end = matches!(
             spec,

@@ -322,7 +322,8 @@ impl<W: Waiter> Partition<W> {
     /// epoch ends at the log end even if it has no records yet; in that case, the previous epoch ends there too. Later
     /// epochs are unknown.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
-        let (end, epochs) = (self.log.end_offset(), self.log.epochs());
+        let end = self.log.end_offset();
+        let epochs = self.log.epochs();
         let known = || {
             let known = epochs.end_offset_for(epoch, end)?;
             Some((known.epoch, known.end_offset))

@@ -70,7 +70,8 @@ mod tests {
             (100, 0, Some(30), 30),
             (32 << 20, 0, Some(30), 0),
         ] {
-            let (age, awaited_in) = (Duration::from_secs(age), awaited_in.map(Duration::from_secs));
+            let age = Duration::from_secs(age);
+            let awaited_in = awaited_in.map(Duration::from_secs);
             let pending = PendingRecords { bytes, age, awaited_in };
             assert_eq!(pending.wait(32 << 20).as_secs(), wait, "{pending:?}");
         }

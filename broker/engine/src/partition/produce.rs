@@ -243,7 +243,8 @@ mod tests {
     }
 
     fn offsets(high_watermark: i64, synced: i64) -> Offsets {
-        let (high_watermark, synced) = (Offset(high_watermark), Offset(synced));
+        let high_watermark = Offset(high_watermark);
+        let synced = Offset(synced);
         Offsets { high_watermark, synced, end: Offset(9), ..Offsets::default() }
     }
 

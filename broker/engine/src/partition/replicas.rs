@@ -394,7 +394,8 @@ mod tests {
     }
 
     fn position(high_watermark: i64, acknowledged: i64) -> LeaderPosition {
-        let (high_watermark, acknowledged) = (Offset(high_watermark), Offset(acknowledged));
+        let high_watermark = Offset(high_watermark);
+        let acknowledged = Offset(acknowledged);
         LeaderPosition {
             start: Offset(0),
             end: Offset(99),

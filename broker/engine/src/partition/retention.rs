@@ -207,7 +207,8 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
     if wanted_local_start(Offload::Retention, (facts, local_bytes), &segments) > local_start {
         return Some(TimestampMs(0));
     }
-    let (ms, oldest) = (local_retention.ms?, segments().find(|it| it.end > local_start)?);
+    let ms = local_retention.ms?;
+    let oldest = segments().find(|it| it.end > local_start)?;
     Some(TimestampMs(oldest.youngest.map_or(0, |time| time.get().saturating_add(ms))))
 }
 
@@ -217,7 +218,8 @@ pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     facts: &Facts,
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
-    let (policy, Offsets { start, end, .. }) = (facts.broker.policy, facts.offsets);
+    let policy = facts.broker.policy;
+    let Offsets { start, end, .. } = facts.offsets;
     let excess = facts.excess_bytes();
     let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess.is_some());
     if facts.standing != LogOrigin::Original || !is_limited || start == end {

@@ -52,8 +52,10 @@ fn append(partition: &mut Partition<Woken>) {
 }
 
 pub(super) fn wanted(from: i64) -> PartitionRequest {
-    let (leader_epoch, last_fetched_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
-    let (bytes_max, synced) = (1 << 20, Offset::ZERO);
+    let leader_epoch = LeaderEpoch::NONE;
+    let last_fetched_epoch = LeaderEpoch::NONE;
+    let bytes_max = 1 << 20;
+    let synced = Offset::ZERO;
     PartitionRequest {
         from: Offset(from),
         bytes_max,
@@ -145,7 +147,8 @@ fn truncation_lowers_the_high_watermark() {
 fn the_last_stable_offset_advances_on_followers_too() {
     let mut partition = led(0);
     partition.follow(NodeId(2), LeaderEpoch(2));
-    let (producer, epoch) = (ProducerId(7), ProducerEpoch(0));
+    let producer = ProducerId(7);
+    let epoch = ProducerEpoch(0);
     let mut records = BatchBuilder::new(BatchOptions {
         producer_id: producer,
         producer_epoch: epoch,
@@ -187,7 +190,8 @@ fn a_leader_epoch_without_records_is_not_stored() {
 
 /// Returns a batch of producer 7 with one record that has this sequence number.
 fn numbered(sequence: i32) -> Vec<RecordBatch> {
-    let (producer_id, producer_epoch) = (ProducerId(7), ProducerEpoch(0));
+    let producer_id = ProducerId(7);
+    let producer_epoch = ProducerEpoch(0);
     let base_sequence = Sequence(sequence);
     let options =
         BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() };
@@ -250,12 +254,14 @@ fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
 #[test]
 fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let mut partition = led(0);
-    let (replicas, alone) = (vec![ME, NodeId(2)], Leadership::alone(ME, LeaderEpoch(2)));
+    let replicas = vec![ME, NodeId(2)];
+    let alone = Leadership::alone(ME, LeaderEpoch(2));
     let both = Leadership { assigned: replicas.clone(), settled: 2, in_sync: replicas, ..alone };
     partition.become_leader(both, Instant::default());
     let now = TimestampMs(0);
     let produce = |partition: &mut Partition<Woken>, sequence| {
-        let (silence, waiter) = (UnreachableNodes::default(), Woken::default());
+        let silence = UnreachableNodes::default();
+        let waiter = Woken::default();
         let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
         let origin = Origin::Client { verified: false };
         let produced = partition.produce(numbered(sequence), now, origin, Some(all));
@@ -265,7 +271,8 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
         if let Some(task) = partition.unflushed() {
             drop(partition.flushed(task.run().expect("synced")));
         }
-        let (synced, leader_epoch) = (Offset(end), LeaderEpoch(2));
+        let synced = Offset(end);
+        let leader_epoch = LeaderEpoch(2);
         let request = PartitionRequest { synced, leader_epoch, ..wanted(end) };
         partition.update_follower(NodeId(2), 0, &request, Instant::default()).expect("the leader");
     };
@@ -315,14 +322,17 @@ fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
 #[test]
 fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_start() {
     let mut partition = led(4);
-    let (replicas, alone) = (vec![ME, NodeId(2)], Leadership::alone(ME, LeaderEpoch(2)));
+    let replicas = vec![ME, NodeId(2)];
+    let alone = Leadership::alone(ME, LeaderEpoch(2));
     let leadership = |partition_epoch, in_sync: &[NodeId]| {
-        let (assigned, in_sync) = (replicas.clone(), in_sync.to_vec());
+        let assigned = replicas.clone();
+        let in_sync = in_sync.to_vec();
         Leadership { partition_epoch, assigned, settled: 2, in_sync, ..alone.clone() }
     };
     partition.become_leader(leadership(1, &replicas), Instant::default());
     let fetch = |partition: &mut Partition<Woken>, start, start_on_disk| {
-        let (start, start_on_disk) = (Some(Offset(start)), Some(Offset(start_on_disk)));
+        let start = Some(Offset(start));
+        let start_on_disk = Some(Offset(start_on_disk));
         let leader_epoch = LeaderEpoch(2);
         let wanted = PartitionRequest { start, start_on_disk, leader_epoch, ..wanted(4) };
         partition.update_follower(NodeId(2), 0, &wanted, Instant::default()).expect("the leader");
@@ -363,7 +373,8 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(TimestampMs(0), None, Some(b"x"), &[]);
     let batch = batch.build(Offset::ZERO).expect("a batch");
-    let (silence, waiter) = (UnreachableNodes::default(), Woken::default());
+    let silence = UnreachableNodes::default();
+    let waiter = Woken::default();
     let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
     let origin = Origin::Client { verified: false };
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));

@@ -342,7 +342,8 @@ impl<W: Waiter> Partition<W> {
     /// Returns the records that are ready for an upload, if this broker leads and there are any.
     pub fn next_upload(&self) -> Option<Upload> {
         let epoch = self.leader().ok()?.epoch();
-        let (tier, local_start) = (self.tier(), self.log.start_offset());
+        let tier = self.tier();
+        let local_start = self.log.start_offset();
         let from = tier.map_or(local_start, |tier| tier.position(local_start));
         let continued =
             tier.filter(|tier| tier.epoch_range.is_some_and(|epoch_range| epoch_range.end == from));
@@ -404,7 +405,8 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the change that the metadata lacks. The leader proposes it until it [sees](Self::follow_remote) it there.
     pub fn remote_update(&self) -> Option<RemoteUpdate> {
-        let (tier, log_start) = (self.tier()?, self.offsets().start);
+        let tier = self.tier()?;
+        let log_start = self.offsets().start;
         if tier.log.is_compacted {
             return tier.compacted_update(log_start);
         }

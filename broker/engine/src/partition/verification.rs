@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn a_replica_is_trusted_once_enough_peers_have_no_more_than_it() {
-        let (own, without_head) = (range(0, 10, false), range(5, 0, false));
+        let own = range(0, 10, false);
+        let without_head = range(5, 0, false);
         let [same, longer, trusted, trimmed] =
             [own, range(0, 20, false), range(0, 20, true), range(5, 20, true)].map(Some);
         for (unverified_reason, own, peers, has_waited, verification_step) in [
@@ -147,8 +148,10 @@ mod tests {
             (Damage, without_head, [trusted, trimmed], false, Recopy),
             (Damage, without_head, [trimmed, None], false, Dismiss),
         ] {
-            let (is_suspect, is_complete, peers, target) =
-                (unverified_reason == Damage, true, &peers, None);
+            let is_suspect = unverified_reason == Damage;
+            let is_complete = true;
+            let peers = &peers;
+            let target = None;
             let known = Comparison {
                 unverified_reason,
                 own,

@@ -307,7 +307,8 @@ proptest! {
         every in 1usize..5,
     ) {
         let mut local = Local::default();
-        let (mut before, mut image) = (Image::default(), Image::default());
+        let mut before = Image::default();
+        let mut image = Image::default();
         for (nth, step) in steps.into_iter().enumerate() {
             image = image.apply(&records(&image, nth, step));
             if nth % every == 0 {

@@ -228,7 +228,8 @@ fn is_dropped(resource: &ConfigResource, key: &str) -> bool {
 }
 
 fn notes(old: &Image, to: &Destination) -> Vec<String> {
-    let (mut notes, brokers) = (Vec::new(), to.sorted_brokers().len());
+    let mut notes = Vec::new();
+    let brokers = to.sorted_brokers().len();
     let reduced = old.topics().iter().filter(|it| it.replication_factor() > brokers).count();
     if reduced > 0 {
         notes.push(format!(

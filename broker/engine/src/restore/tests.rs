@@ -36,7 +36,8 @@ fn topic(name: &str) -> TopicName {
 }
 
 fn name() -> BackupName {
-    let (series, kind) = (Uuid::from_u128(9), BackupKind::Consistent);
+    let series = Uuid::from_u128(9);
+    let kind = BackupKind::Consistent;
     BackupName {
         backup_generation: 7,
         series,
@@ -213,7 +214,8 @@ fn an_image_keeps_the_topics_and_nothing_of_the_old_brokers() {
 
 #[test]
 fn two_restores_of_one_backup_give_the_schemas_different_epochs() {
-    let (mut backup, id) = (backup(), TopicId(Uuid::from_u128(3)));
+    let mut backup = backup();
+    let id = TopicId(Uuid::from_u128(3));
     backup.records.push(TopicRecord { id, name: topic(TopicName::SCHEMAS) }.into());
     backup.records.push(PartitionRecord::new(id, FIRST, &[NodeId(1)], &[NodeId(1)]).into());
     let [first, second] = ["new-1", "new-2"].map(|cluster_id| {
@@ -259,7 +261,9 @@ fn the_first_broker_that_registers_leads_in_a_later_epoch() {
 
 #[test]
 fn committed_offsets_are_capped_and_stay_with_their_topics() {
-    let (logs, hidden, later) = (topic("logs"), Trash::hidden_name(DELETED), DELETED_AT + 1);
+    let logs = topic("logs");
+    let hidden = Trash::hidden_name(DELETED);
+    let later = DELETED_AT + 1;
     let staged = commit("staged", logs.clone(), 1, later).staged(Producer::first(ProducerId(1)));
     let groups = revived_groups(&[
         commit("behind", logs.clone(), 30, later),
@@ -285,7 +289,8 @@ fn committed_offsets_are_capped_and_stay_with_their_topics() {
 
 #[test]
 fn the_retention_of_offsets_begins_with_the_restored_cluster() {
-    let (logs, config) = (topic("logs"), GroupConfig::default());
+    let logs = topic("logs");
+    let config = GroupConfig::default();
     let mut groups = revived_groups(&[commit("g", logs.clone(), 30, DELETED_AT + 1)]);
     let first = Now { wall: TimestampMs(1_700_000_000_000), ..Now::default() };
     run(&mut groups, first, group::Input::Tick);

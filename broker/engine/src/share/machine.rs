@@ -99,7 +99,8 @@ impl Coordinator {
     /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader and no group.
     pub fn start_offsets(&self) -> Vec<Record> {
         let record = |(key, known): (&Key, &State)| {
-            let (start, created) = (known.start, known.created);
+            let start = known.start;
+            let created = known.created;
             let state = State { leader_epoch: -1, start, created, ..State::default() };
             state.snapshot(key.clone(), created)
         };

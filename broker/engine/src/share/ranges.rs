@@ -61,7 +61,8 @@ impl<V: Clone + Eq> RangeMap<V> {
         range: Range<i64>,
         mut change: impl FnMut(Range<i64>, Option<&V>) -> Option<V>,
     ) {
-        let (mut parts, mut at) = (Vec::new(), range.start);
+        let mut parts = Vec::new();
+        let mut at = range.start;
         for (part, value) in self.within(range.clone()) {
             parts.extend((at < part.start).then(|| (at..part.start, change(at..part.start, None))));
             at = part.end;

@@ -24,10 +24,8 @@ impl Pair {
     }
 
     fn call(&mut self, request: Request) -> Result<Reply, ErrorCode> {
-        let (key, mut out) = (
-            Key { group: "g".into(), topic: TopicId::ZERO, partition: PartitionIndex(0) },
-            Effects::new(),
-        );
+        let key = Key { group: "g".into(), topic: TopicId::ZERO, partition: PartitionIndex(0) };
+        let mut out = Effects::new();
         self.0[0].handle(Now::default(), Input::Request(Ticket(1), key, request), &mut out);
         let (records, mut outputs) = out.into_parts();
         for record in records {

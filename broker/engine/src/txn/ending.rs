@@ -88,7 +88,8 @@ impl Coordinator {
         else {
             return;
         };
-        let (ended, producer) = (with_next_epoch(known), known.producer);
+        let ended = with_next_epoch(known);
+        let producer = known.producer;
         self.previous_producers.insert(id.clone(), producer);
         self.decide(now, id, ended, Outcome::Abort, out);
     }
@@ -126,8 +127,10 @@ impl Coordinator {
     ) {
         assert_eq!(known.state, State::Preparing(outcome), "markers carry the stored decision");
         self.pending_markers.insert(id.clone(), decision);
-        let (partitions, bumps_epoch) = (known.partitions.clone(), known.ended_by.is_some());
-        let (id, producer) = (id.clone(), known.producer);
+        let partitions = known.partitions.clone();
+        let bumps_epoch = known.ended_by.is_some();
+        let id = id.clone();
+        let producer = known.producer;
         let markers = Markers { id, decision, producer, outcome, bumps_epoch, partitions };
         out.commit_then(Output::Markers(markers));
     }
@@ -164,6 +167,7 @@ impl Coordinator {
 
 /// Returns the transaction with its producer epoch bumped, which fences the current epoch.
 fn with_next_epoch(known: &Transaction) -> Transaction {
-    let (producer, ended_by) = (known.producer.fencing(), Some(known.producer));
+    let producer = known.producer.fencing();
+    let ended_by = Some(known.producer);
     Transaction { producer, ended_by, ..known.clone() }
 }

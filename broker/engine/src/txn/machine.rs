@@ -232,7 +232,8 @@ impl Coordinator {
                 self.begin(now, request, next, out)
             }
             State::Empty | State::Complete(_) => {
-                let (last, next) = (known.producer, known.producer.next());
+                let last = known.producer;
+                let next = known.producer.next();
                 // Only a producer that sent its epoch may repeat the request. A new producer sends none, and fences its predecessor.
                 match expected {
                     Some(_) => drop(self.previous_producers.insert(id.clone(), last)),

@@ -185,8 +185,8 @@ mod tests {
             let Encoded { key, value } = record.encode();
             assert_eq!(Record::decode(key, value), Ok(Some(record)));
         };
-        let (committing, committed) =
-            (State::Preparing(Outcome::Commit), State::Complete(Outcome::Commit));
+        let committing = State::Preparing(Outcome::Commit);
+        let committed = State::Complete(Outcome::Commit);
         round_trip(at(7, 4), at(7, 3), None, committing);
         round_trip(at(7, 4), at(7, 3), None, committed);
         round_trip(at(7, i16::MAX), at(7, last), Some(ProducerId(8)), committing);

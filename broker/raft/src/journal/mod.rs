@@ -303,7 +303,9 @@ impl Journal {
 
 /// Appends the frame of a record to `out`.
 fn put(record: &JournalRecord, sequence: u64, synced: u64, out: &mut Vec<u8>) {
-    let (kind, version, body) = (record.kind(), record::VERSION, record.body());
+    let kind = record.kind();
+    let version = record::VERSION;
+    let body = record.body();
     Frame { sequence, synced, kind, version, body: &body }.put(out);
 }
 

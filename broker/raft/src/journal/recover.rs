@@ -241,7 +241,8 @@ fn reopen(
 ) -> Result<Active<AnyFile>, OpenError> {
     let error = || io_error(&last.path);
     let file = disk.open(&last.path, OpenMode::Write).map_err(error())?;
-    let (end, allocated) = (end as u64, last.bytes.len() as u64);
+    let end = end as u64;
+    let allocated = last.bytes.len() as u64;
     if !is_zero(&last.bytes[end as usize..]) {
         file.zero(end..allocated).map_err(error())?;
     }

@@ -127,7 +127,9 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
     };
     let mut newer = Vec::new();
     let head = JournalRecord::Head { last: None, vote: None };
-    let (kind, version, body) = (head.kind(), record::VERSION + 1, head.body());
+    let kind = head.kind();
+    let version = record::VERSION + 1;
+    let body = head.body();
     Frame { sequence: 0, synced: 0, kind, version, body: &body }.put(&mut newer);
     let why = first(&newer);
     assert!(why.contains("00000000000000000000.journal: a metadata log record has version 1"));

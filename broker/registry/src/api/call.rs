@@ -39,8 +39,9 @@ impl<'a> Call<'a> {
         context: &'a Context<'a>,
         checks: &'a mut Checks,
     ) -> Self {
-        let (query, catalog, access) =
-            (&request.query, context.catalog, Access(context.caller_permissions));
+        let query = &request.query;
+        let catalog = context.catalog;
+        let access = Access(context.caller_permissions);
         Self { request, query, context, catalog, access, checks, entries: Vec::new() }
     }
 
@@ -66,7 +67,9 @@ impl<'a> Call<'a> {
     /// Returns a subject. If it names no context, the subjects with its name in the other contexts
     /// follow, as far as the caller may get them.
     pub(super) fn namesakes(&self, named: &str) -> impl Iterator<Item = String> + use<'a> {
-        let (catalog, access, name) = (self.catalog, self.access, named.to_owned());
+        let catalog = self.catalog;
+        let access = self.access;
+        let name = named.to_owned();
         let contexts = subject::split(named).0.is_empty().then(|| catalog.contexts());
         let others = contexts.into_iter().flatten().map(move |context| format!("{context}{name}"));
         let others = others.filter(move |it| catalog.has_subject(it) && access.may(GET, it));
@@ -104,7 +107,8 @@ impl<'a> Call<'a> {
     /// Makes a draft the records of the answer, unless the registry would grow beyond its limits.
     pub(super) fn commit(&mut self, draft: Draft) -> Outcome<()> {
         let after = self.commit_regardless_of_size(draft)?;
-        let (before, context) = (self.catalog, self.context);
+        let before = self.catalog;
+        let context = self.context;
         if after.bytes() > before.bytes().max(context.bytes_max) {
             return Err(full("The registry", context.bytes_max, "schema.registry.max.bytes"));
         }

@@ -33,8 +33,10 @@ pub(super) struct Candidate {
 
 impl Candidate {
     pub(super) fn new(call: &mut Call<'_>, subject: &str, submission: Submission) -> Outcome<Self> {
-        let (catalog, context) = (call.catalog, subject::split(subject).0);
-        let (config, latest) = (catalog.config(subject), catalog.latest(subject));
+        let catalog = call.catalog;
+        let context = subject::split(subject).0;
+        let config = catalog.config(subject);
+        let latest = catalog.latest(subject);
         let mut sent = submission.into_content(latest)?;
         let are_references_known = are_known(call, subject, &sent.references);
         pin_references(call, context, &mut sent, are_references_known)?;

@@ -41,7 +41,8 @@ impl<'a> Imports<'a> {
             name: reference.name.clone(),
             text: version.content.text.clone(),
         });
-        let (format, text) = (content.format, content.text.clone());
+        let format = content.format;
+        let text = content.text.clone();
         Source { format, text, imports: imports.collect(), is_stored }
     }
 

@@ -33,7 +33,8 @@ impl Submission {
     /// Returns its content. Metadata or rules without a schema apply to that of the `latest` version.
     pub(super) fn into_content(self, latest: Option<&Version>) -> Outcome<Content> {
         require_valid_rules(self.rule_set.as_deref())?;
-        let (metadata, rules) = (self.metadata, self.rule_set);
+        let metadata = self.metadata;
+        let rules = self.rule_set;
         let Some(text) = self.schema.filter(|text| !text.trim().is_empty()) else {
             return match latest.filter(|_| metadata.is_some() || rules.is_some()) {
                 Some(latest) => Ok(Content { metadata, rules, ..latest.content.clone() }),

@@ -53,7 +53,8 @@ impl Content {
 
     /// Returns whether both have the same rules and metadata, apart from the version's number.
     pub(crate) fn is_annotated_like(&self, other: &Self) -> bool {
-        let (no_metadata, no_rules) = (Metadata::default(), RuleSet::default());
+        let no_metadata = Metadata::default();
+        let no_rules = RuleSet::default();
         let [own_metadata, other_metadata] =
             [self, other].map(|it| it.metadata.as_deref().unwrap_or(&no_metadata));
         let [own_rules, other_rules] =

@@ -62,7 +62,8 @@ impl Draft {
 
     /// Accepts the unreadable records. The other contexts skip ids when they next need one.
     pub(crate) fn accept_unreadable(&mut self) {
-        let (accepted, old) = (self.catalog.unreadable, self.catalog.placeholder(""));
+        let accepted = self.catalog.unreadable;
+        let old = self.catalog.placeholder("");
         self.skip_lost("", SKIPPED_IDS, Placeholder { accepted, ..old });
     }
 
@@ -87,7 +88,8 @@ impl Draft {
         let mut deleted = version.clone();
         deleted.is_deleted = true;
         let slot = Slot::Version(version.place.clone());
-        let (value, owner) = (deleted.value(is_contested), self.catalog.ledger.owner(&slot));
+        let value = deleted.value(is_contested);
+        let owner = self.catalog.ledger.owner(&slot);
         self.push(Entry { key: slot.key().into(), value: Some(value.into()), owner });
     }
 

@@ -81,7 +81,9 @@ impl Version {
         };
         let guid = recorded_guid(&fields.other).unwrap_or_else(|| content.guid());
         let rank = fields.sapwood_rank.unwrap_or(offset);
-        let (id, is_deleted, other) = (fields.id, fields.deleted, fields.other);
+        let id = fields.id;
+        let is_deleted = fields.deleted;
+        let other = fields.other;
         Some(Self { place, id, guid, content, is_deleted, rank, other })
     }
 

@@ -72,7 +72,8 @@ impl Writers {
 
     /// Notes the changes of leaders, and forgets deleted topics and old writers.
     pub(crate) fn review(&self, image: &Image, now: Instant) {
-        let (mut reviewed, mut topics) = (self.reviewed.lock(), self.topics.lock());
+        let mut reviewed = self.reviewed.lock();
+        let mut topics = self.topics.lock();
         let rest = (reviewed.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
         let ids = Vec::from_iter(topics.range(rest).map(|(id, _)| *id).take(REVIEWED_MAX));
         *reviewed = ids.get(REVIEWED_MAX - 1).copied();

@@ -86,7 +86,8 @@ impl<'a, A: RequestBody + Default + 'static> Authorization<'a, A> {
         list: fn(&mut A) -> &mut Vec<T>,
         mut check: impl FnMut(&Permissions, &T) -> Result<(), Denial>,
     ) {
-        let (items, denied) = (list(request), &mut self.response_filter.denied);
+        let items = list(request);
+        let denied = &mut self.response_filter.denied;
         let denial = std::cell::Cell::new(None);
         let is_denied = |item: &mut T| {
             denial.set(check(self.permissions, item).err());

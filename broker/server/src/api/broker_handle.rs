@@ -33,8 +33,8 @@ impl BrokerHandle {
     /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
     pub(crate) fn audit_denial(&self, peer: &ClientConnection) {
         let Some(broker) = self.get() else { return };
-        let (client, cluster) =
-            (peer.client("", Interface::Raft), (ResourceType::Cluster, CLUSTER_NAME));
+        let client = peer.client("", Interface::Raft);
+        let cluster = (ResourceType::Cluster, CLUSTER_NAME);
         broker.access.record_decision(&client, Operation::ClusterAction, cluster, false);
     }
 

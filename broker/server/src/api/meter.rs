@@ -126,7 +126,8 @@ impl Meter {
     }
 
     fn charge_duration(&self, took: Duration) {
-        let (key, micros) = (QuotaKey::RequestTime, took.as_micros());
+        let key = QuotaKey::RequestTime;
+        let micros = took.as_micros();
         self.charge(key, self.client_quota(key), usize::try_from(micros).unwrap_or(usize::MAX));
     }
 
@@ -161,7 +162,8 @@ impl Meter {
             .quotas()
             .of_topic(QuotaKey::Storage, topic)
             .find(|it| self.broker.access.quotas.is_full(it, times))?;
-        let (limit, broker) = (quota.limit(), self.broker.node_id);
+        let limit = quota.limit();
+        let broker = self.broker.node_id;
         Some(format!(
             "{entity} has reached its quota storage_bytes of {limit} bytes on broker {broker}; delete records, or raise the quota"
         ))

@@ -72,7 +72,8 @@ fn authenticate(
     head: &RequestHead,
     token: &[u8],
 ) -> Result<RawResponse, Box<dyn Error>> {
-    let (image, now) = (Image::default(), platform.clock.now());
+    let image = Image::default();
+    let now = platform.clock.now();
     let context =
         LoginContext { image: &image, token_key: None, unique: platform.random.uuid(), now };
     let response = SaslAuthenticateResponse::default();

@@ -131,7 +131,8 @@ impl ClientConnection {
         listener: Arc<str>,
         tls_principal: PrincipalCell,
     ) -> Self {
-        let (endpoint_type, login) = (EndpointType::Brokers, Login::NotRequired);
+        let endpoint_type = EndpointType::Brokers;
+        let login = Login::NotRequired;
         Self {
             address,
             listener,
@@ -155,7 +156,8 @@ impl ClientConnection {
     }
 
     pub(super) fn identity(&self) -> Identity {
-        let (listener, pause) = (Arc::clone(&self.listener), self.pause.clone());
+        let listener = Arc::clone(&self.listener);
+        let pause = self.pause.clone();
         Identity { address: self.address, listener, principal: self.principal(), pause }
     }
 
@@ -214,7 +216,8 @@ impl ClientConnection {
 
     /// Returns the client's identity for the fair scheduler. The returned value is updated when the client authenticates.
     pub(crate) fn origin(&self) -> Origin {
-        let (user, tls_principal) = (Arc::clone(&self.user), Arc::clone(&self.tls_principal));
+        let user = Arc::clone(&self.user);
+        let tls_principal = Arc::clone(&self.tls_principal);
         Origin { address: self.address.ip(), user, tls_principal }
     }
 

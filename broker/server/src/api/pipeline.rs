@@ -185,7 +185,8 @@ fn process<A: Api>(
     is_large: bool,
     workers: Workers,
 ) -> Result<RawResponse, DecodeError> {
-    let (version, correlation_id) = (call.version(), call.head.correlation_id);
+    let version = call.version();
+    let correlation_id = call.head.correlation_id;
     let items = checked.elements();
     let fits = check_size::<A>(version, checked.size());
     let is_decoded = fits.is_ok() && (!A::FOR_NODES || call.permissions.may_act_as_node());
@@ -315,7 +316,8 @@ struct Stopwatch {
 
 impl Stopwatch {
     fn start(broker: &Broker, key: ApiKey, activity: Option<Arc<Activity>>) -> Self {
-        let (clock, metrics) = (broker.platform.clock, Arc::clone(&broker.metrics));
+        let clock = broker.platform.clock;
+        let metrics = Arc::clone(&broker.metrics);
         metrics.totals.requests.of(key).increment();
         let started = clock.instant();
         activity.iter().for_each(|activity| activity.record_request(started));

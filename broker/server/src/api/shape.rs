@@ -204,7 +204,8 @@ pub(super) fn keep_first_parts<T, K: Eq + Hash, P>(
     topics.retain_mut(|topic| {
         let entry = known.entry(name(topic));
         let is_new = matches!(entry, Entry::Vacant(_));
-        let (seen, partitions) = (entry.or_default(), partitions(topic));
+        let seen = entry.or_default();
+        let partitions = partitions(topic);
         partitions.retain(|partition| seen.insert(index(partition)));
         is_new || !partitions.is_empty()
     });

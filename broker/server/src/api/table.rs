@@ -30,8 +30,10 @@ fn the_protocol_page_matches_the_code() {
     let mut rows: Vec<_> = served(EndpointType::Brokers).collect();
     rows.sort_unstable_by_key(|row| row.key as i16);
     for row in rows {
-        let (key, needs) = (row.key as i16, row.needs.trim_end_matches("; "));
-        let (first, last) = (row.versions.start(), row.versions.end());
+        let key = row.key as i16;
+        let needs = row.needs.trim_end_matches("; ");
+        let first = row.versions.start();
+        let last = row.versions.end();
         let also = if row.on_controllers { "yes" } else { "" };
         writeln!(page, "| {key} | {:?} | {first} to {last} | {also} | {needs} |", row.key)
             .expect("writing to a string cannot fail");

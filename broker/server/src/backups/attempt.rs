@@ -56,7 +56,8 @@ impl<'a> Attempt<'a> {
         backup_generation: &BackupGeneration,
     ) -> Result<Assembly, ApiError> {
         let responses = self.run(Step::Report, backup_generation.series).await;
-        let (broker, image) = (Arc::clone(self.broker), Arc::clone(&backup_generation.image));
+        let broker = Arc::clone(self.broker);
+        let image = Arc::clone(&backup_generation.image);
         let assemble = move || {
             let decode = |(_, bytes): &(_, Bytes)| BrokerReport::take(&mut Reader::new(bytes)).ok();
             let is_backed_up = |name: &TopicName| {
@@ -93,7 +94,8 @@ impl<'a> Attempt<'a> {
                 .await
                 .map_err(|it| it.to_string());
         }
-        let (peers, task) = (&self.broker.peers, ("backups", Lane::Shared));
+        let peers = &self.broker.peers;
+        let task = ("backups", Lane::Shared);
         let call = Box::pin(peers.call_patiently(task, to, (request, 0), step.limit()));
         let reply = timeout(step.limit(), call).await.map_err(|late| late.to_string())?;
         let reply = reply.map_err(|code| code.to_string())?;

@@ -105,7 +105,9 @@ impl BackupCoordinator {
 
     /// Does the work that is due, after a fresh listing.
     pub(super) async fn work(&mut self, listing: &Listing) -> Result<(), ApiError> {
-        let (now, image, config) = (Instant::now(), self.broker.image(), self.broker.config());
+        let now = Instant::now();
+        let image = self.broker.image();
+        let config = self.broker.config();
         if !listing.allows_backup(&image) {
             return Ok(());
         }
@@ -191,7 +193,8 @@ impl BackupCoordinator {
             return Ok(());
         }
         let (backup_generation, assembly) = self.assemble(series).await?;
-        let (kind, flaw) = (assembly.kind(), assembly.flaw().map(str::to_owned));
+        let kind = assembly.kind();
+        let flaw = assembly.flaw().map(str::to_owned);
         let previous = if assembly.has_gaps() { self.previous(listing).await? } else { None };
         let finish = move || assembly.finish(&previous.unwrap_or_default());
         let mut backup = compute(&broker, finish).await?;
@@ -208,7 +211,8 @@ impl BackupCoordinator {
         &self,
         series: &mut IncrementalSeries,
     ) -> Result<(BackupGeneration, Assembly), ApiError> {
-        let (broker, mut attempts) = (&self.broker, 0);
+        let broker = &self.broker;
+        let mut attempts = 0;
         loop {
             let mut attempt = Attempt::new(broker);
             attempt.snapshot().await;
@@ -304,8 +308,8 @@ impl BackupCoordinator {
 
     /// Deletes some of the expired backups. Later backup generations delete the others, and retry those that fail.
     async fn expire(&self, listing: &Listing) {
-        let (date, keep) =
-            (self.broker.peers.trusted_date(), self.broker.config().remote.backup_keep);
+        let date = self.broker.peers.trusted_date();
+        let keep = self.broker.config().remote.backup_keep;
         let series_min = usize::try_from(keep.as_millis() / self.series_duration().as_millis())
             .unwrap_or(usize::MAX);
         let expired = listing.expired(self.broker.image().remote(), date, keep, series_min);

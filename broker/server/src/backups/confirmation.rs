@@ -72,6 +72,7 @@ pub(super) fn evidence<'a>(
     listing: &'a Listing,
 ) -> Option<&'a BackupName> {
     // A rehearsal writes no backup, and the original lets those that it knows expire.
-    let (image, is_rehearsal) = (broker.image(), bucket.is_read_only());
+    let image = broker.image();
+    let is_rehearsal = bucket.is_read_only();
     listing.backups().keys().rfind(|name| is_rehearsal || name.is_own(image.remote()))
 }

@@ -169,7 +169,8 @@ mod tests {
     type BackupGenerations<'a> = &'a [(u128, u64)];
 
     fn name(series: u128, backup_generation: u64) -> BackupName {
-        let (series, kind) = (Uuid::from_u128(series), BackupKind::Consistent);
+        let series = Uuid::from_u128(series);
+        let kind = BackupKind::Consistent;
         BackupName {
             backup_generation,
             series,
@@ -217,7 +218,8 @@ mod tests {
             (&[(1, 9), (2, 1)], true, false),
         ];
         for (backup_generations, backup, garbage_collection) in cases {
-            let (listing, remote) = (listing(backup_generations), with_remote_segments.remote());
+            let listing = listing(backup_generations);
+            let remote = with_remote_segments.remote();
             assert_eq!(
                 listing.allows_backup(&with_remote_segments),
                 backup,
@@ -257,7 +259,8 @@ mod tests {
         ];
         let image = with_series(3);
         for (backup_generations, date, expected) in cases {
-            let (listing, keep) = (listing(backup_generations), Duration::from_secs(5));
+            let listing = listing(backup_generations);
+            let keep = Duration::from_secs(5);
             let expired = listing.expired(image.remote(), date.map(TimestampMs), keep, 0);
             let expired = Vec::from_iter(expired.iter().map(|name| name.backup_generation));
             assert_eq!(expired, expected, "{backup_generations:?} at {date:?}");
@@ -284,7 +287,8 @@ mod tests {
         let names = (1..=30).map(|backup_generation| {
             (BackupName { kind: kind(backup_generation), ..name(3, backup_generation) }, 1)
         });
-        let (listing, image) = (Listing(names.collect()), with_series(3));
+        let listing = Listing(names.collect());
+        let image = with_series(3);
         for (date, last_expired) in [(5_000, 15), (99_000, 29)] {
             let expired =
                 listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5), 0);

@@ -120,8 +120,8 @@ pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<B
 
 async fn probe(broker: &Arc<Broker>) -> Result<Bytes, ApiError> {
     let count = |broker: &Arc<Broker>| {
-        let (changes, is_new) =
-            (&broker.backups.snapshots.changes, broker.partitions.take_changes());
+        let changes = &broker.backups.snapshots.changes;
+        let is_new = broker.partitions.take_changes();
         changes.fetch_add(is_new.into(), Ordering::SeqCst) + u64::from(is_new)
     };
     let changes = broker.blocking(count).await.map_err(|error| panicked(&error))?;
@@ -146,8 +146,8 @@ async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Resu
 
 /// Returns an image that has the backup coordinator's last backup generation.
 async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
-    let (mut images, backup_generation) =
-        (broker.controller.subscribe(), request.backup_generation.cast_unsigned());
+    let mut images = broker.controller.subscribe();
+    let backup_generation = request.backup_generation.cast_unsigned();
     let is_fresh = images.wait_for(|image| image.remote().last_number() >= backup_generation);
     drop(is_fresh.await);
     broker.image()
@@ -223,7 +223,8 @@ async fn report(
 fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();
     for topic in image.topics().iter().filter(|it| it.name.as_str() != TopicName::SCHEMAS) {
-        let (known, open) = (earlier.topics().by_id(topic.id), hosted.by_id(topic.id));
+        let known = earlier.topics().by_id(topic.id);
+        let open = hosted.by_id(topic.id);
         for (index, partition) in topic.numbered() {
             if known.is_none_or(|it| it.partition(index).is_none())
                 && open.is_none_or(|it| it.partition(index).is_none())

@@ -49,7 +49,8 @@ async fn watch(
     bucket: Arc<Bucket>,
     collections: mpsc::UnboundedSender<CollectionRequest>,
 ) {
-    let (mut images, me) = (broker.controller.subscribe(), broker.node_id);
+    let mut images = broker.controller.subscribe();
+    let me = broker.node_id;
     let mut watch = BucketMonitor {
         broker,
         bucket,

@@ -32,7 +32,8 @@ fn copy<M: PartitionMachine + 'static>(
     select: fn(&M) -> Vec<M::Record>,
 ) -> Vec<(CoordinatorBackup, Vec<M::Record>)> {
     let copies = coordinators.all().into_iter().filter_map(|it| {
-        let (topic, partition) = (it.hosted.id.topic.clone(), it.hosted.id.partition);
+        let topic = it.hosted.id.topic.clone();
+        let partition = it.hosted.id.partition;
         let backup =
             CoordinatorBackup { topic, partition, leader_epoch: it.epoch, records: Vec::new() };
         Some((backup, it.inspect(select)?))

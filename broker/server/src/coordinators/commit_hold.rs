@@ -146,7 +146,8 @@ mod tests {
     async fn a_commit_passes_once_all_holds_have_ended() {
         let gate = Arc::<CommitGate>::default();
         assert!(!gate.is_closed());
-        let (first, second) = (gate.close(), gate.close());
+        let first = gate.close();
+        let second = gate.close();
         let mut commit = Box::pin(gate.pass());
         drop(second);
         assert!(gate.is_closed() && commit.as_mut().now_or_never().is_none());
@@ -156,7 +157,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn neither_a_forgotten_hold_nor_a_later_one_extends_the_wait() {
-        let (gate, began) = (Arc::<CommitGate>::default(), Instant::now());
+        let gate = Arc::<CommitGate>::default();
+        let began = Instant::now();
         let _forgotten = gate.close();
         let mut commit = Box::pin(gate.pass());
         assert!(commit.as_mut().now_or_never().is_none());

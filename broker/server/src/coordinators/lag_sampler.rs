@@ -58,7 +58,8 @@ impl LagSampler {
     async fn list(&mut self, broker: &Broker) {
         let listed = broker.list_sampled_groups().await;
         self.ticks_until_listing = listed.len() / LISTED_GROUPS;
-        let (now, backlogs) = (broker.date().get(), broker.coordinators.backlogs.lock());
+        let now = broker.date().get();
+        let backlogs = broker.coordinators.backlogs.lock();
         (self.active.groups, self.resting.groups) =
             listed.into_iter().partition(|group| backlogs.is_active(group, now));
     }
@@ -73,7 +74,8 @@ impl RoundRobin {
     ) -> Vec<Group> {
         let last = self.last.as_ref();
         let first = self.groups.partition_point(|listed| Some(&listed.group) <= last);
-        let (mut next, end) = (first, first + self.groups.len());
+        let mut next = first;
+        let end = first + self.groups.len();
         let mut groups = Vec::new();
         while next < end && self.debt < budget {
             let turns = next..end.min(next + budget / STEPS);

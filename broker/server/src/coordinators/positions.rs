@@ -146,7 +146,8 @@ fn group(
     broker: &Broker,
     listed: ListedGroup,
 ) -> impl Future<Output = Option<(Group, DescribedRoster)>> {
-    let (groups, ListedGroup { group: id, kind, .. }) = (broker.groups(), listed);
+    let groups = broker.groups();
+    let ListedGroup { group: id, kind, .. } = listed;
     let classic = groups.call(DescribeGroup { group: id.clone() });
     let consumers = groups.call(DescribeConsumers { group: id.clone() });
     let roster = groups.call(DescribeRoster { group: id.clone() });

@@ -60,7 +60,8 @@ fn unusable(subject: &str, error: &TlsError) -> Problem {
 /// Checks that the certificate is usable and names the host that peers connect to. A mismatch is an error if other nodes use the
 /// listener, since they would reject this node. For clients it is only a warning, because they have their own verification settings.
 fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
-    let (cluster, settings) = (&config.cluster, listener.tls.as_ref()?);
+    let cluster = &config.cluster;
+    let settings = listener.tls.as_ref()?;
     let certificate = match tls::check(settings) {
         Ok(certificate) => certificate,
         Err(error) => return Some(unusable(listener.name.as_str(), &error)),

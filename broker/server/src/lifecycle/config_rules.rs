@@ -33,7 +33,8 @@ impl ConfigRules for Rows {
         change: &ConfigChange,
         current: Option<&str>,
     ) -> Result<Option<Arc<str>>, ApiError> {
-        let (settings, target) = (self.0.load(), target(resource));
+        let settings = self.0.load();
+        let target = target(resource);
         let ConfigChange { key, operation, value } = change;
         if target == Target::Group && Grant::is_key(key) {
             // A broker has added it: the handlers refuse or replace the values of clients.

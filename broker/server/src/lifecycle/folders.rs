@@ -137,8 +137,8 @@ impl Reconciler {
             self.broker.partitions.following.forget(&hosted);
             self.folders.retired.push(Arc::clone(&hosted));
             self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
-            let (log_dir, task) =
-                (hosted.log_dir(), self.removal(image, (id, topic_id), Some(hosted), how));
+            let log_dir = hosted.log_dir();
+            let task = self.removal(image, (id, topic_id), Some(hosted), how);
             self.queue(id, log_dir, task);
         } else if let Some(log_dir) = self.broker.partitions.dirs.dir_of_unopened(id) {
             let task = self.removal(image, (id, topic_id), None, how);
@@ -238,10 +238,12 @@ impl Reconciler {
         log_dir: LogDirId,
         unverified_reason: Option<UnverifiedReason>,
     ) -> Arc<HostedPartition> {
-        let (id, topic_id) = (partition.id().clone(), partition.topic_id());
+        let id = partition.id().clone();
+        let topic_id = partition.topic_id();
         self.folders.unlisted.insert(id.clone());
         let topic = self.local_topic(image, &id.topic);
-        let (role, origin) = (Role::Idle { epoch: LeaderEpoch::NONE }, Origin::Assigned);
+        let role = Role::Idle { epoch: LeaderEpoch::NONE };
+        let origin = Origin::Assigned;
         topic.partitions.insert(id.partition, LocalPartition { topic_id, role, origin });
         let partitions = &self.broker.partitions;
         let hosted = partitions.host(partition, log_dir);

@@ -94,7 +94,8 @@ pub async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartError> {
                 Some(Arc::new(ListenerAuth { logins, issuer }))
             }
         };
-        let (listener, tls) = (listener.clone(), tls.map(Arc::new));
+        let listener = listener.clone();
+        let tls = tls.map(Arc::new);
         bound.push(Bound { listener, socket, at, tls, auth });
     }
     Ok(bound)
@@ -225,12 +226,14 @@ fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
 }
 
 fn for_controllers(node: &OpenedNode) -> HandlerFactory {
-    let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
+    let controller = Arc::clone(&node.controller);
+    let broker_handle = node.broker_handle.clone();
     let reserve = MemoryPools::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
     let admission =
         Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone(), reserve));
     Arc::new(move |peer| {
-        let (host, admission) = (Arc::clone(&controller), Arc::clone(&admission));
+        let host = Arc::clone(&controller);
+        let admission = Arc::clone(&admission);
         Box::new(ControllerHandler::new(host, admission, broker_handle.clone(), peer))
     })
 }
@@ -319,7 +322,8 @@ impl SharedResources {
         let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
         broker.connections.get_or_init(|| Arc::clone(&resources.counts));
         let refusals = Arc::clone(broker.memory_pools.refusals());
-        let (scheduler, broker) = (Arc::clone(&broker.scheduler), Arc::clone(broker));
+        let scheduler = Arc::clone(&broker.scheduler);
+        let broker = Arc::clone(broker);
         let delay = move |from| {
             let now = broker.platform.clock.instant();
             broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)

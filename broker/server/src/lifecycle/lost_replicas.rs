@@ -30,7 +30,8 @@ pub(super) type Replica = (TopicPartition, TopicId);
 impl Reconciler {
     /// Returns this broker's in-sync or eligible replicas that have lost records. Must be called before missing logs are created.
     pub(super) fn lost_replicas(&self) -> Vec<Replica> {
-        let (broker, image) = (&self.broker, self.broker.image());
+        let broker = &self.broker;
+        let image = self.broker.image();
         let mut lost = Vec::new();
         for topic in image.topics().iter() {
             for (partition, known) in topic.numbered() {
@@ -97,7 +98,8 @@ pub(super) async fn report(
 
 fn log_losses(lost: &[Replica]) {
     let named: Vec<String> = lost.iter().take(NAMED_MAX).map(|(id, _)| id.to_string()).collect();
-    let (count, partitions) = (lost.len(), named.join(", "));
+    let count = lost.len();
+    let partitions = named.join(", ");
     error!(
         count,
         partitions,
@@ -113,7 +115,9 @@ async fn report_losses(
 ) -> Result<(), StartError> {
     let partitions: Vec<_> = lost.iter().map(|(id, topic)| (*topic, id.partition)).collect();
     loop {
-        let (id, epoch, partitions) = (broker.node_id, broker.epoch(), partitions.clone());
+        let id = broker.node_id;
+        let epoch = broker.epoch();
+        let partitions = partitions.clone();
         match broker.controller.submit(ReplicasLost { id, epoch, partitions }).await {
             // An operator has removed this broker since it registered.
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {

@@ -118,7 +118,8 @@ impl OpenedNode {
         } = self;
         let config = Arc::clone(settings.load().broker());
         join_quorum(&controller, &config, metadata.initial.as_ref(), &platform, &tasks).await?;
-        let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
+        let cluster_id = logs.cluster_id().map(Arc::from);
+        let users = &mut metadata.bootstrap.users;
         controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
         let image = controller.image();
         let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
@@ -223,7 +224,8 @@ impl Node {
             return;
         }
         self.serves.send_replace(true);
-        let (mut images, me) = (self.broker.controller.subscribe(), self.broker.node_id);
+        let mut images = self.broker.controller.subscribe();
+        let me = self.broker.node_id;
         // An error means that the controller has stopped, which is reported elsewhere.
         drop(images.wait_for(|image| image.brokers().is_active(me)).await);
     }

@@ -146,8 +146,8 @@ impl Reconciler {
     pub(super) fn open_again(&mut self, image: &Image) {
         self.replace_damaged(image);
         let partitions = &self.broker.partitions;
-        let (began, mut found) =
-            (self.broker.platform.clock.instant(), partitions.dirs.to_open_again());
+        let began = self.broker.platform.clock.instant();
+        let mut found = partitions.dirs.to_open_again();
         found.retain(|it| {
             partitions.dirs[it.log_dir].is_responsive()
                 && !self.folders.busy.contains(&it.partition)

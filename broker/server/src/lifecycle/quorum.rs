@@ -29,7 +29,8 @@ pub(super) async fn join_quorum(
     let arrival = Arc::new(arrival);
     // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the `RaftHost`.
     if !config.node.process_roles.controller {
-        let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
+        let controller = Arc::clone(controller);
+        let arrival = Arc::clone(&arrival);
         let fetch = async move { controller.fetch_relayed_messages(&arrival).await };
         tokio::spawn(tasks.guard("the fetching of metadata", fetch));
     }
@@ -72,7 +73,8 @@ pub(super) fn founders(
     initial: Option<&InitialControllers>,
 ) -> BTreeMap<DirectoryId, Member> {
     let cluster = &config.cluster;
-    let (node_id, endpoints) = (cluster.node_id, identity.endpoints.clone());
+    let node_id = cluster.node_id;
+    let endpoints = identity.endpoints.clone();
     let features = KNOWN_FEATURES.to_vec();
     let me = || BTreeMap::from([(identity.directory_id, Member { node_id, endpoints, features })]);
     match initial {
@@ -139,6 +141,7 @@ pub(super) fn addresses(config: &BrokerConfig) -> BTreeMap<NodeId, Arc<[Endpoint
 fn endpoint(config: &BrokerConfig, at: &HostPort) -> Arc<[Endpoint]> {
     let listener = config.controller.controller_listener_names.first();
     let listener = listener.map_or("CONTROLLER", String::as_str).into();
-    let (host, port) = (at.host.as_str().into(), at.port);
+    let host = at.host.as_str().into();
+    let port = at.port;
     [Endpoint { listener, host, port, security_protocol: 0 }].into()
 }

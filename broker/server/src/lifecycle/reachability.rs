@@ -23,8 +23,10 @@ type Peer = (NodeId, i64);
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    let (id, mut images) = (broker.node_id, broker.controller.subscribe());
-    let (mut failing_since, mut reported) = (BTreeMap::new(), Vec::new());
+    let id = broker.node_id;
+    let mut images = broker.controller.subscribe();
+    let mut failing_since = BTreeMap::new();
+    let mut reported = Vec::new();
     let mut last_sampled = id;
     while images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
@@ -41,7 +43,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
         }
         let began = broker.platform.clock.instant();
         let errors = probe(&broker, &others).await;
-        let (now, before) = (broker.platform.clock.instant(), std::mem::take(&mut failing_since));
+        let now = broker.platform.clock.instant();
+        let before = std::mem::take(&mut failing_since);
         let mut brokers = Vec::new();
         let mut reasons = BTreeMap::new();
         for (other, error) in others.into_iter().zip(errors) {

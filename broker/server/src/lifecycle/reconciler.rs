@@ -98,7 +98,8 @@ impl Reconciler {
 
     async fn follow_images(mut self) -> Result<(), JoinError> {
         let broker = Arc::clone(&self.broker);
-        let (mut images, mut retry) = (broker.controller.subscribe(), tokio::time::interval(RETRY));
+        let mut images = broker.controller.subscribe();
+        let mut retry = tokio::time::interval(RETRY);
         loop {
             let had_failures = !self.failures.is_empty() || !self.folders.failed.is_empty();
             let cause = tokio::select! {
@@ -121,7 +122,8 @@ impl Reconciler {
 
     /// Brings the broker in line with the current image, on a thread that may block. Does nothing once the broker stops.
     async fn pass(mut self, cause: Cause) -> Result<Self, JoinError> {
-        let (broker, image) = (Arc::clone(&self.broker), self.broker.image());
+        let broker = Arc::clone(&self.broker);
+        let image = self.broker.image();
         let diff = Diff::between(&self.image, &image);
         leaderships::count(broker.node_id, &self.image, &image, &diff, &broker.metrics);
         let now = broker.platform.clock.instant();

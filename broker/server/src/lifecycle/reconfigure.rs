@@ -75,8 +75,8 @@ impl Reconciler {
             for hosted in topic.partitions.iter().flatten() {
                 match lock(hosted) {
                     Ok(mut partition) => {
-                        let (old, new) =
-                            (partition.log().config(), log_config(&config, &hosted.id, image));
+                        let old = partition.log().config();
+                        let new = log_config(&config, &hosted.id, image);
                         if (old.write_caching && !new.write_caching)
                             || (!old.wants_flushes() && new.wants_flushes())
                         {

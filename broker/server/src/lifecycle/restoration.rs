@@ -130,8 +130,8 @@ fn is_counted_on(broker: &Broker, image: &Image, (topic, index): Key) -> bool {
 /// Reports lost copies to the controller, until the reconciler ends.
 pub(super) async fn report_lost(broker: Arc<Broker>, mut lost: watch::Receiver<BTreeSet<Key>>) {
     loop {
-        let (mut partitions, image) =
-            (Vec::from_iter(lost.borrow_and_update().iter().copied()), broker.image());
+        let mut partitions = Vec::from_iter(lost.borrow_and_update().iter().copied());
+        let image = broker.image();
         partitions.retain(|key| is_counted_on(&broker, &image, *key));
         if !partitions.is_empty() {
             let report = ReplicasLost { id: broker.node_id, epoch: broker.epoch(), partitions };

@@ -99,7 +99,8 @@ pub(crate) fn check_new_acl(
     broker: &Broker,
     acl: &(ResourcePattern, AclEntry),
 ) -> Result<(), ApiError> {
-    let (image, (pattern, entry)) = (broker.image(), acl);
+    let image = broker.image();
+    let (pattern, entry) = acl;
     if image.acls().of(pattern).is_some_and(|held| held.contains(entry)) {
         return Ok(());
     }
@@ -140,7 +141,8 @@ pub(crate) fn check_deleted_acls(broker: &Broker, filter: &AclFilter) -> Result<
 
 /// Returns the links whose source decides who has access.
 fn governed_links<'a>(broker: &Broker, image: &'a Image) -> impl Iterator<Item = &'a str> {
-    let (links, is_checked) = (image.links(), !broker.config().links.link_allow_wider_access);
+    let links = image.links();
+    let is_checked = !broker.config().links.link_allow_wider_access;
     links.iter().map(|link| link.spec.name.as_str()).filter(move |link| {
         is_checked && links.has_acls(link) && links.state(link) != LinkState::Switched
     })

@@ -24,7 +24,8 @@ const FETCH_BYTES_LIMIT: i64 = 55 << 20;
 pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), ApiError> {
     let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
-    let (config, platform) = (broker.config(), &broker.platform);
+    let config = broker.config();
+    let platform = &broker.platform;
     spec.settings =
         client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
     let source = broker.links.prepare(spec, &config, platform)?;
@@ -41,7 +42,8 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     if let Some(failed_precondition) = failed_preconditions.first() {
         return Err(ApiError::new(ErrorCode::PolicyViolation, failed_precondition.to_string()));
     }
-    let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
+    let link = source.spec.name.as_str();
+    let spec = source.spec.clone().into();
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
     broker.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");

@@ -124,7 +124,8 @@ fn cipher(secret: &str, salt: &[u8]) -> (LessSafeKey, Nonce) {
 }
 
 fn encrypt(secret: &str, salt: [u8; SALT_BYTES], key: &str, value: &str) -> String {
-    let ((cipher, nonce), mut bytes) = (cipher(secret, &salt), value.as_bytes().to_vec());
+    let (cipher, nonce) = cipher(secret, &salt);
+    let mut bytes = value.as_bytes().to_vec();
     let sealed = cipher.seal_in_place_append_tag(nonce, Aad::from(key.as_bytes()), &mut bytes);
     sealed.expect("a request is far below the size limit of AES-GCM");
     STANDARD.encode([salt.as_slice(), bytes.as_slice()].concat())

@@ -58,7 +58,8 @@ async fn round(
 ) -> Result<Vec<String>, String> {
     // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a later one.
     let mut state = source.offsets.lock().await;
-    let (admin, mut problems) = (Admin::new(source.cluster.clone()), Vec::new());
+    let admin = Admin::new(source.cluster.clone());
+    let mut problems = Vec::new();
     let groups = Box::pin(coordinated_groups(broker, source, &admin)).await?;
     state.retain(|group, _| groups.binary_search(group).is_ok());
     if is_refresh {
@@ -72,7 +73,9 @@ async fn round(
         let fetches: Vec<_> = groups.iter().map(|group| admin.committed_offsets(group)).collect();
         let fetched = join_all(fetches).await;
         // A topic may have been switched in the meantime, so the image is read after the wait.
-        let (image, mut commits, mut replies) = (broker.image(), Vec::new(), Vec::new());
+        let image = broker.image();
+        let mut commits = Vec::new();
+        let mut replies = Vec::new();
         for (group, fetched) in groups.iter().zip(fetched) {
             let Ok(mut offsets) = fetched.inspect_err(|error| problems.push(error.to_string()))
             else {

@@ -66,10 +66,11 @@ async fn report(
     }
     // A hung disk delays the lock of a partition.
     let reported = broker.blocking(move |broker| {
-        let (registry, mut reported) = (broker.partitions.registry.topics(), Vec::new());
+        let registry = broker.partitions.registry.topics();
+        let mut reported = Vec::new();
         for topic in topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
-            let (replicas_min, hosted) =
-                (topic.config().min_insync_replicas, topic.partitions.iter());
+            let replicas_min = topic.config().min_insync_replicas;
+            let hosted = topic.partitions.iter();
             let of = |hosted: &Arc<HostedPartition>| progress(broker, hosted, replicas_min);
             reported.extend(hosted.flatten().filter_map(of));
         }

@@ -148,7 +148,8 @@ impl QueueCopier<'_> {
         let known = ours.values().filter(|it| it.is_share() && !theirs.contains_key(&it.group));
         let listed = theirs.values().filter(|it| is_copied(it));
         names.extend(listed.chain(known).map(|it| it.group.clone()));
-        let (names, mut failures) = (Vec::from_iter(names), Vec::new());
+        let names = Vec::from_iter(names);
+        let mut failures = Vec::new();
         for names in names.chunks(CONCURRENT_MAX) {
             let copying = Vec::from_iter(
                 names
@@ -203,7 +204,8 @@ impl QueueCopier<'_> {
         }
         if self.pass != Pass::Check && original.is_some() {
             let topics = |of: &Starts| of.keys().map(|it| it.topic.clone()).collect();
-            let (held, wanted): (BTreeSet<_>, _) = (topics(&held), topics(&wanted));
+            let held: BTreeSet<_> = topics(&held);
+            let wanted = topics(&wanted);
             let stale: Vec<_> = held.difference(&wanted).map(|it| it.as_str()).collect();
             if !stale.is_empty() {
                 let deleted = self.here.delete_share_offsets(group, &stale).await?;
@@ -231,7 +233,8 @@ impl QueueCopier<'_> {
         let idle = Vec::from_iter(idle.map(|(of, _)| of.clone()));
         let latest = ends(self.there, &idle, Isolation::ReadUncommitted).await?;
         let changes = wanted.iter().filter_map(|(of, start)| {
-            let (end, old) = (copied.get(of).copied().unwrap_or(Offset::ZERO), held.get(of));
+            let end = copied.get(of).copied().unwrap_or(Offset::ZERO);
+            let old = held.get(of);
             let chosen = latest.get(of).and_then(|latest| {
                 old.copied().flatten().or_else(|| (*latest <= end).then_some(*latest))
             });
@@ -249,7 +252,8 @@ impl QueueCopier<'_> {
     async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, Failure> {
         let resource = Resource::Group(group.to_owned());
         let wanted = settings(self.there, &resource).await?;
-        let (held, mut changes) = (settings(self.here, &resource).await?, Vec::new());
+        let held = settings(self.here, &resource).await?;
+        let mut changes = Vec::new();
         let own = |it: &ConfigEntry| it.value.clone().filter(|_| it.source == ConfigSource::Group);
         for entry in &wanted {
             match (own(entry), held.iter().find(|it| it.name == entry.name).map(own)) {

@@ -34,7 +34,8 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     let is_stale = Arc::new(AtomicBool::new(true));
     let mut copiers: BTreeMap<NodeId, watch::Sender<Assignment>> = BTreeMap::new();
     let mut tasks = JoinSet::new();
-    let (mut refreshed_at, mut age_max) = (Instant::now(), METADATA_AGE_MAX);
+    let mut refreshed_at = Instant::now();
+    let mut age_max = METADATA_AGE_MAX;
     while tasks.try_join_next().is_none_or(|ended| ended.is_ok()) {
         let led = led(&broker, &source);
         if led.is_empty() {
@@ -63,7 +64,8 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
 
 /// Returns the partitions that this broker has to copy.
 fn led(broker: &Broker, source: &LinkSource) -> Vec<Led> {
-    let (image, registry) = (broker.image(), broker.partitions.registry.topics());
+    let image = broker.image();
+    let registry = broker.partitions.registry.topics();
     let mut led = Vec::new();
     for (id, linked) in image.links().topics_of(&source.spec.name) {
         let (Some(topic), Some(hosted)) = (image.topics().by_id(id), registry.by_id(id)) else {

@@ -65,9 +65,10 @@ impl SecurityCopier {
         source: &LinkSource,
         found: &SourceSecurity,
     ) -> Result<Vec<String>, String> {
-        let (link, previous) = (source.spec.name.as_str(), std::mem::take(&mut self.copied));
-        let (changes, mut problems) =
-            (found.changes(link, &broker.image()), found.problems.clone());
+        let link = source.spec.name.as_str();
+        let previous = std::mem::take(&mut self.copied);
+        let changes = found.changes(link, &broker.image());
+        let mut problems = found.problems.clone();
         for changes in changes.chunks(CHANGES_PER_REQUEST) {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
             let copied = broker.controller.submit(request).await;
@@ -113,7 +114,8 @@ pub(super) async fn read(
     source: &LinkSource,
     view: &ClusterView,
 ) -> Result<SourceSecurity, Error> {
-    let (admin, all) = (Admin::new(source.cluster.clone()), AclFilter::default());
+    let admin = Admin::new(source.cluster.clone());
+    let all = AclFilter::default();
     let described = source.cluster.retrying(|| admin.describe_acls(&all)).await;
     // A link that copies no ACLs can still fence its source.
     let fenced = described.as_deref().map(fence::fenced_topics).unwrap_or_default();
@@ -165,7 +167,8 @@ fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) ->
 }
 
 async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Names<'a>, Error> {
-    let (here, image) = (own_client(broker), broker.image());
+    let here = own_client(broker);
+    let image = broker.image();
     let names =
         |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|it| it.group));
     let theirs = names(Admin::new(source.cluster.clone()).list_groups().await?);
@@ -296,9 +299,10 @@ impl SourceSecurity {
         fence::leave_out(&mut acls);
         let groups = Box::pin(group_names(broker, source)).await?;
         let ids = Box::pin(transactional_ids(broker, source)).await?;
-        let (image, link) = (broker.image(), source.spec.name.as_str());
-        let (topics, is_final) =
-            (topic_names(source, view, &image), !image.links().state(link).is_copy());
+        let image = broker.image();
+        let link = source.spec.name.as_str();
+        let topics = topic_names(source, view, &image);
+        let is_final = !image.links().state(link).is_copy();
         for (pattern, entry) in acls.into_iter().map(acl_parts) {
             let original = LinkedItem::Acl((pattern.clone(), entry.clone()));
             let mut patterns = match pattern.resource {

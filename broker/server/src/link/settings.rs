@@ -22,7 +22,8 @@ const RETRY: Duration = Duration::from_secs(2);
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
-    let (mut topics, mut security) = (TopicCopier::default(), SecurityCopier::default());
+    let mut topics = TopicCopier::default();
+    let mut security = SecurityCopier::default();
     loop {
         let first = broker.image().brokers().active().map(|one| one.id).min();
         let copied = if first == Some(broker.node_id) {
@@ -44,7 +45,8 @@ async fn round(
     topics: &mut TopicCopier,
     security: &mut SecurityCopier,
 ) -> Result<Vec<String>, String> {
-    let (link, mut problems) = (source.spec.name.as_str(), Vec::new());
+    let link = source.spec.name.as_str();
+    let mut problems = Vec::new();
     let state = || broker.image().links().state(link);
     let before = broker.image();
     let survey = SourceMetadata::take(broker, source).await?;

@@ -53,7 +53,8 @@ impl SourceMetadata {
         broker: &Broker,
         source: &LinkSource,
     ) -> Vec<FailedPrecondition> {
-        let (image, link) = (broker.image(), source.spec.name.as_str());
+        let image = broker.image();
+        let link = source.spec.name.as_str();
         let unenforced = self.security.authorizer.why_unenforced(&broker.config());
         let unenforced =
             unenforced.map(|why| FailedPrecondition::new(Check::Access, why, WIDER_ACCESS));
@@ -89,8 +90,9 @@ impl SourceMetadata {
         let mut ours: BTreeMap<_, _> = linked_topics(link, image)
             .map(|(topic, linked)| (&topic.name, (topic, linked)))
             .collect();
-        let (mut missing, mut taken, mut changed) =
-            (self.unreadable.clone(), Vec::new(), Vec::new());
+        let mut missing = self.unreadable.clone();
+        let mut taken = Vec::new();
+        let mut changed = Vec::new();
         for SourceTopic { name, source_id, partitions, .. } in &self.topics {
             match ours.remove(name) {
                 None if image.topic(name).is_some() => taken.push(name.to_string()),

@@ -54,7 +54,8 @@ impl TopicCopier {
         source: &LinkSource,
         survey: &SourceMetadata,
     ) -> Result<Vec<String>, String> {
-        let (previous, mut problems) = (std::mem::take(&mut self.copied), Vec::new());
+        let previous = std::mem::take(&mut self.copied);
+        let mut problems = Vec::new();
         let before = broker.image();
         // A new topic waits while an ACL of this cluster would expose it.
         let is_safe = |topic: &&SourceTopic| {
@@ -146,7 +147,8 @@ pub(super) async fn read(
     let selected: Vec<_> =
         view.topics.values().filter(|topic| is_selected(source, topic)).collect();
     let admin = Admin::new(source.cluster.clone());
-    let (mut found, mut unreadable) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut unreadable = Vec::new();
     for topics in selected.chunks(TOPICS_PER_REQUEST) {
         let resources: Vec<Resource> =
             topics.iter().map(|topic| Resource::Topic(topic.name.to_string())).collect();
@@ -175,7 +177,8 @@ pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> 
     };
     let keys = theirs.keys().chain(ours.keys().filter(|key| !theirs.contains_key(*key)));
     let differing = keys.filter_map(|key| {
-        let (here, there) = (ours.get(key), theirs.get(key));
+        let here = ours.get(key);
+        let there = theirs.get(key);
         let counts = PINNED.contains(&&**key) || there.is_none_or(|value| is_copyable(key, value));
         (here != there && counts && !is_local_key(key)).then(|| {
             let [here, there] = [here, there].map(|value| value.map_or("not set", |it| &**it));

@@ -117,7 +117,8 @@ impl Following {
 
     /// Gives a partition to the source whose turn it is. It leaves its old one first, so that two fetchers never have it at once.
     fn assign(&self, placement: &mut Placement, leader: NodeId, hosted: &Arc<HostedPartition>) {
-        let (key, log_dir) = (hosted.key(), hosted.log_dir());
+        let key = hosted.key();
+        let log_dir = hosted.log_dir();
         let pair = placement.pairs.entry((leader, log_dir)).or_default();
         let number = if pair.next < placement.fetchers { pair.next } else { 0 };
         pair.next = number + 1;

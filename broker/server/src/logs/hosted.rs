@@ -445,7 +445,8 @@ pub(crate) mod tests {
     pub(crate) fn host(partition: Partition) -> Arc<HostedPartition> {
         let metrics = Metrics::default().topics.of(&partition.id().topic);
         let monitor = Arc::new(DiskMonitor::new(1, std::time::Duration::MAX, 8));
-        let (by_dir, dirty_sets) = (ByDir::new(1), DirtySets::new(1, false));
+        let by_dir = ByDir::new(1);
+        let dirty_sets = DirtySets::new(1, false);
         HostedPartition::new(
             partition,
             LogDirId(0),

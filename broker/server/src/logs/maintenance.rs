@@ -145,7 +145,8 @@ impl Partitions {
 
     /// Records the size of the logs in a log dir, from which their growth is estimated.
     fn measure_logs(&self, log_dir: LogDirId) {
-        let (space, now) = (&self.dirs[log_dir].space, self.services.platform.clock.wall());
+        let space = &self.dirs[log_dir].space;
+        let now = self.services.platform.clock.wall();
         if !space.wants_size(now) {
             return;
         }

@@ -156,7 +156,8 @@ impl Search<'_> {
 
     /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the client disconnects.
     async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
-        let (bill, clock) = (self.bill.clone(), self.partitions.services.platform.clock);
+        let bill = self.bill.clone();
+        let clock = self.partitions.services.platform.clock;
         let billed = move || {
             let began = clock.instant();
             let result = job();
@@ -192,9 +193,11 @@ fn first_in(
     time: TimestampMs,
 ) -> Result<Option<FoundTimestamp>, BatchError> {
     for batch in chunk.batches.iter().filter(|batch| batch.header().max_timestamp >= time) {
-        let (leader_epoch, mut found) = (batch.header().partition_leader_epoch, None);
+        let leader_epoch = batch.header().partition_leader_epoch;
+        let mut found = None;
         batch.preview(None, |record| {
-            let (offset, timestamp) = (record.offset, record.timestamp);
+            let offset = record.offset;
+            let timestamp = record.timestamp;
             if found.is_none() && timestamp >= time && offset >= from {
                 found = Some(FoundTimestamp { offset, timestamp, leader_epoch });
             }

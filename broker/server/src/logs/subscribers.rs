@@ -136,7 +136,8 @@ mod tests {
     /// Returns the slots that a change puts on a list, and the number of wakes.
     fn after(change: impl FnOnce(&Arc<HostedPartition>, &ReadyList)) -> (Vec<usize>, u64) {
         let dir = TempDir::new().expect("a directory");
-        let (hosted, list) = (hosted(&dir), ReadyList::new(1));
+        let hosted = hosted(&dir);
+        let list = ReadyList::new(1);
         let locked = hosted.lock().expect("the lock is free");
         hosted.subscribers.add(&locked, (&list, 7), &[Interest::Visible]);
         drop(locked);
@@ -185,7 +186,9 @@ mod tests {
     #[test]
     fn a_report_from_another_session_of_a_follower_makes_the_partition_due() {
         let dir = TempDir::new().expect("a directory");
-        let (hosted, list, now) = (hosted(&dir), ReadyList::new(1), Instant::default());
+        let hosted = hosted(&dir);
+        let list = ReadyList::new(1);
+        let now = Instant::default();
         let lock = || hosted.lock().expect("the lock is free");
         let alone = Leadership::alone(NodeId(1), LeaderEpoch(1));
         lock().become_leader(Leadership { assigned: vec![NodeId(1), NodeId(2)], ..alone }, now);

@@ -28,7 +28,8 @@ mod tests {
 
     #[test]
     fn tasks_that_finish_at_different_times_wake_together() {
-        let (ticks, start) = (Ticks::default(), Instant::now());
+        let ticks = Ticks::default();
+        let start = Instant::now();
         let ms = Duration::from_millis;
         let next = |(now, period)| ticks.after(start + ms(now), ms(period)) - start;
         assert_eq!([(0, 2000), (7, 2000), (1000, 1000), (1999, 1000)].map(next), [ms(2000); 4]);

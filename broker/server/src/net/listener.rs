@@ -169,7 +169,8 @@ pub(crate) fn spawn_connection<S>(
         None => peer,
         Some(auth) => peer.requiring_login(Arc::clone(auth)),
     };
-    let (scheduler, origin) = (Arc::clone(&shared.scheduler), peer.origin());
+    let scheduler = Arc::clone(&shared.scheduler);
+    let origin = peer.origin();
     let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
     let logins = shared.logins.of(&Tenant::Address(address.ip()));

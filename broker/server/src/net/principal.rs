@@ -53,7 +53,8 @@ impl Rules {
     /// Parses the rules, or returns an error message.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let syntax = Regex::new(RULE).expect("a valid pattern");
-        let (mut rules, mut rest) = (Vec::new(), text);
+        let mut rules = Vec::new();
+        let mut rest = text;
         while !rest.is_empty() {
             let rule = syntax.captures(rest).ok_or_else(|| {
                 format!(

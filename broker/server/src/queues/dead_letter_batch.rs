@@ -122,7 +122,8 @@ impl DeadLetterBatch {
         now: TimestampMs,
     ) -> Result<Self, BuildError> {
         let mut batch = BatchBuilder::new(BatchOptions::default());
-        let (mut count, mut missing) = (0, Vec::new());
+        let mut count = 0;
+        let mut missing = Vec::new();
         for (dead_letter, content) in letters {
             let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);

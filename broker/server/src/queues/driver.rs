@@ -181,7 +181,8 @@ impl Driver {
     }
 
     fn warn_of_cut_delays(&self) {
-        let (group, partition) = (&self.share.key.group, &self.share.hosted.id);
+        let group = &self.share.key.group;
+        let partition = &self.share.hosted.id;
         let limit = self.share.with(|state| state.settings.delay_max_ms);
         warn!(%group, %partition, limit, "records ask for a longer delay than share.delivery.delay.max.ms, and will be delivered early");
         let text = format!(

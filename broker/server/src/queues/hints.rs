@@ -66,7 +66,8 @@ impl GroupHash {
 impl Hints {
     /// Stores the hints of another broker, and wakes the fetches of their groups.
     pub(crate) fn receive(&self, request: &HintBacklogs) {
-        let (mut received, now) = (self.received.lock(), Instant::now());
+        let mut received = self.received.lock();
+        let now = Instant::now();
         received.valid_until.retain(|_, until| *until > now);
         for group in request.groups.iter().copied().map(GroupHash) {
             if received.valid_until.len() < GROUPS_MAX || received.valid_until.contains_key(&group)
@@ -79,7 +80,8 @@ impl Hints {
 
     /// Returns when an empty fetch of this group should end, because another broker has records for it.
     pub(crate) async fn await_hint(&self, group: &str) {
-        let (group, (sender, hint)) = (GroupHash::of(group), oneshot::channel());
+        let group = GroupHash::of(group);
+        let (sender, hint) = oneshot::channel();
         match self.listen(group, sender) {
             Some(_listener) => drop(hint.await),
             None => sleep(HINTED_WAIT).await,
@@ -142,7 +144,8 @@ pub(super) async fn send(broker: Arc<Broker>) {
         pending.retain(|_, call| !call.is_finished());
         let request = Arc::new(HintBacklogs { groups });
         for peer in others(&broker) {
-            let (peers, request) = (Arc::clone(&broker.peers), Arc::clone(&request));
+            let peers = Arc::clone(&broker.peers);
+            let request = Arc::clone(&request);
             let call = async move { drop(peers.call_for_task("hints", peer, &*request, 0).await) };
             pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::noted(call)));
         }
@@ -212,7 +215,8 @@ impl<'a> BacklogWatcher<'a> {
             }
             now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(TIMEOUT_MAX))
         });
-        let (known, hints) = (self.note.take(), &self.broker.shares.hints);
+        let known = self.note.take();
+        let hints = &self.broker.shares.hints;
         self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));
     }
 }

@@ -121,7 +121,8 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         Listing::Search { search, .. } if has_history => {
             drop(search);
             let memory_pool = share.memory_pool();
-            let (partitions, queue) = (&broker.partitions, &broker.records.searches);
+            let partitions = &broker.partitions;
+            let queue = &broker.records.searches;
             let search = Search {
                 partitions,
                 hosted: &share.hosted,
@@ -148,13 +149,15 @@ fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result
     if records <= 0 {
         return Ok(());
     }
-    let (group, partition) = (&*share.key.group, &share.hosted.id);
+    let group = &*share.key.group;
+    let partition = &share.hosted.id;
     info!(group, %partition, start, records, remedy = REMEDY, "a new share group skips earlier records, because of share.auto.offset.reset");
     let text = format!(
         "Share group {group} has skipped {records} earlier records of {partition}, because of share.auto.offset.reset. {REMEDY}"
     );
     share.with(|state| state.skipped = Some((start, text.clone())));
-    let (notices, now) = (&broker.partitions.notices, broker.date());
+    let notices = &broker.partitions.notices;
+    let now = broker.date();
     let is_told = notices.all().iter().any(|it| {
         (it.topic.as_str(), it.group.as_deref()) == (partition.topic.as_str(), Some(group))
             && it.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS

@@ -68,7 +68,8 @@ impl ReplicaVerifier {
     }
 
     fn unverified(&self) -> Vec<Arc<HostedPartition>> {
-        let (mut all, image) = (self.broker.partitions.registry.partitions(), self.broker.image());
+        let mut all = self.broker.partitions.registry.partitions();
+        let image = self.broker.image();
         // A log on its way to the trash has no peers to ask, and must keep the evidence of any damage.
         let is_live = |hosted: &HostedPartition| {
             image.topic(&hosted.id.topic).is_some_and(|topic| topic.id == hosted.topic_id)
@@ -81,7 +82,8 @@ impl ReplicaVerifier {
     }
 
     async fn call_peers(&self, replicas: &[Arc<HostedPartition>]) -> Answers {
-        let (broker, image) = (&*self.broker, self.broker.image());
+        let broker = &*self.broker;
+        let image = self.broker.image();
         let mut wanted: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
         for hosted in replicas {
             for id in complete_replicas(&image, hosted) {
@@ -96,7 +98,8 @@ impl ReplicaVerifier {
     }
 
     async fn resolve(&mut self, replicas: &[Arc<HostedPartition>], answers: &Answers) {
-        let (broker, image) = (Arc::clone(&self.broker), self.broker.image());
+        let broker = Arc::clone(&self.broker);
+        let image = self.broker.image();
         let mut partitions = Vec::new();
         for hosted in replicas {
             let complete = complete_replicas(&image, hosted);
@@ -139,7 +142,8 @@ impl ReplicaVerifier {
         complete: &[NodeId],
         answers: &Answers,
     ) -> Option<(VerificationStep, bool)> {
-        let (unverified_reason, me) = (hosted.unverified_reason()?, self.broker.node_id);
+        let unverified_reason = hosted.unverified_reason()?;
+        let me = self.broker.node_id;
         let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);

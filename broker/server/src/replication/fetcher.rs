@@ -213,7 +213,8 @@ impl Fetcher {
                     Ok(None) => {}
                     Ok(Some(wait)) => session.pause(key, now + wait),
                     Err(why) => {
-                        let (partition, leader) = (&hosted.id, self.source.leader);
+                        let partition = &hosted.id;
+                        let leader = self.source.leader;
                         match errors == ERRORS_TOLERATED {
                             true => {
                                 warn!(%partition, %leader, why, "cannot replicate a partition; retrying")
@@ -246,8 +247,10 @@ impl Fetcher {
         if known.isr.contains(node_id) {
             return None;
         }
-        let (config, topics) = (self.broker.config(), partitions.registry.topics());
-        let (limits, throttles) = (&config.replication, &replication.throttles);
+        let config = self.broker.config();
+        let topics = partitions.registry.topics();
+        let limits = &config.replication;
+        let throttles = &replication.throttles;
         let topic_config = topics.by_id(hosted.topic_id)?.config();
         let listed = &topic_config.follower_replication_throttled_replicas;
         let is_added = known.reassignment.adding.contains(node_id);
@@ -268,7 +271,8 @@ impl Fetcher {
             }
             _ => return None,
         };
-        let (rate, now) = (rate as f64, platform.clock.instant());
+        let rate = rate as f64;
+        let now = platform.clock.instant();
         throttle.note(bytes, rate, now);
         Some(throttle.wait(rate, now))
     }
@@ -290,8 +294,8 @@ impl Fetcher {
             high_watermark: Offset(data.high_watermark),
             synced: replication::all_synced(&data),
         };
-        let (is_awaited, records) =
-            (replication::is_sync_awaited(&data), data.records.unwrap_or_default());
+        let is_awaited = replication::is_sync_awaited(&data);
+        let records = data.records.unwrap_or_default();
         let lock = || hosted.lock_blocking().map_err(|code| code.to_string());
         let (end, starts_over) = {
             let partition = lock()?;
@@ -307,7 +311,9 @@ impl Fetcher {
         if let Some(truncation) = truncation {
             return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
-        let (bytes, now, mut pause) = (records.len(), self.broker.date(), None);
+        let bytes = records.len();
+        let now = self.broker.date();
+        let mut pause = None;
         let mut partition = lock()?;
         let start = partition.log().start_offset();
         let producers_before = partition.log().producers().len();
@@ -333,7 +339,8 @@ impl Fetcher {
         }
         if bytes > 0 {
             self.count(hosted, bytes as u64);
-            let (offsets, lag) = (distance(end, new_end), distance(new_end, leader.high_watermark));
+            let offsets = distance(end, new_end);
+            let lag = distance(new_end, leader.high_watermark);
             pause = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
             if pause.is_none() {
                 self.source.note(hosted.key());
@@ -362,7 +369,8 @@ impl Fetcher {
         epoch: LeaderEpoch,
         truncation: Truncation,
     ) -> Result<(), String> {
-        let (source, key) = (Arc::clone(&self.source), hosted.key());
+        let source = Arc::clone(&self.source);
+        let key = hosted.key();
         let truncating = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
             // Another fetcher may have taken the partition over in the same epoch, and have reported new records since.
             source

@@ -54,7 +54,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
         broker.metrics.totals.isr_checks.add(candidates.len() as u64);
-        let (now, image) = (broker.platform.clock.instant(), broker.image());
+        let now = broker.platform.clock.instant();
+        let image = broker.image();
         let mut blocked = Vec::new();
         for hosted in candidates {
             let is_own = image.is_own_topic(&hosted.id.topic);

@@ -111,7 +111,8 @@ impl Session {
     pub(super) async fn next_response(&mut self) -> (u64, FetchKind, Result<FetchResponse, Error>) {
         let first = self.in_flight.front_mut().expect("a long fetch is always in flight");
         let response = (&mut first.response).await;
-        let (number, kind) = (first.number, first.kind);
+        let number = first.number;
+        let kind = first.kind;
         self.in_flight.pop_front();
         (number, kind, response)
     }

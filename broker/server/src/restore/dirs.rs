@@ -78,7 +78,8 @@ impl ErasableDirs {
     }
 
     fn is_restored(&self, announcement: &BackupName) -> Result<bool, RestoreError> {
-        let (path, doing) = (&self.metadata_dir, "read the adopted metadata");
+        let path = &self.metadata_dir;
+        let doing = "read the adopted metadata";
         let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };
         match Adopted::read(&self.disk, path).map_err(unreadable)? {
             Some(adopted) if announcement.is_own(adopted.image.remote()) => Ok(true),

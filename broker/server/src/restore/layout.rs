@@ -31,7 +31,8 @@ pub(super) struct Layout {
 impl Layout {
     /// Lists this node's replicas in the new image. With `checks_all`, it reads all other partitions too.
     pub(super) fn new(config: &BrokerConfig, image: &Image, checks_all: bool) -> Self {
-        let (mut layout, nothing) = (Self::default(), ConfigValues::new());
+        let mut layout = Self::default();
+        let nothing = ConfigValues::new();
         let mut add = |topic: &Topic, values: &ConfigValues, deleted_at: Option<TimestampMs>| {
             let settings = TopicConfig::of(config, values);
             for (index, partition) in topic.numbered() {
@@ -50,7 +51,8 @@ impl Layout {
                     layout.coordinators.extend(replica);
                 } else if replica.is_some() || checks_all {
                     let is_compacted = settings.cleanup_policy.compact;
-                    let (key, plan) = ((topic.id, index), Plan::default());
+                    let key = (topic.id, index);
+                    let plan = Plan::default();
                     layout.tasks.push(Task { key, id, epoch, is_compacted, plan, replica });
                 }
             }

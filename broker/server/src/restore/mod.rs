@@ -222,7 +222,8 @@ impl Restore<'_> {
     }
 
     async fn lock(&self, announcement: BackupName) -> Result<Option<ErasableDirs>, RestoreError> {
-        let (disk, cluster_id) = (self.disk.clone(), self.cluster_id()?);
+        let disk = self.disk.clone();
+        let cluster_id = self.cluster_id()?;
         let config = Box::new(self.config.clone());
         let lock = move || ErasableDirs::lock(disk, &config, cluster_id, &announcement);
         blocking(&self.platform.workers, lock).await
@@ -255,7 +256,8 @@ impl Restore<'_> {
         let random = self.platform.random.clone();
         let dirs = blocking(&self.platform.workers, move || vacant.begin(&random)).await?;
         let files = OpenFiles::new(self.disk.clone(), FILES);
-        let (now, backup_time) = (self.platform.clock.wall(), self.request.backup.time);
+        let now = self.platform.clock.wall();
+        let backup_time = self.request.backup.time;
         Ok(Arc::new(SharedState { dirs, files, now, backup_time }))
     }
 
@@ -267,7 +269,8 @@ impl Restore<'_> {
         layout: Layout,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<Tally, RestoreError> {
-        let (partitions_total, mut tally) = (layout.replicas(), Tally::default());
+        let partitions_total = layout.replicas();
+        let mut tally = Tally::default();
         let mut report = |tally: &Tally| {
             progress(Progress {
                 partitions: tally.logs.len(),
@@ -276,7 +279,8 @@ impl Restore<'_> {
             });
         };
         report(&tally);
-        let (workers, accepts_loss) = (&self.platform.workers, self.request.accepts_loss);
+        let workers = &self.platform.workers;
+        let accepts_loss = self.request.accepts_loss;
         let transfer =
             Transfer { store, workers, site, chunk_bytes: self.chunk_bytes, accepts_loss };
         let mut note = |finished: Vec<Copied>, bytes: u64| {
@@ -322,7 +326,8 @@ fn coordinator_job(
     };
     let coordinator = backup.coordinators.iter().find(is_its);
     let records = coordinator.map(|it| engine::restore::coordinator_records(it, image, end_of));
-    let (records, site) = (records.unwrap_or_default(), Arc::clone(site));
+    let records = records.unwrap_or_default();
+    let site = Arc::clone(site);
     move || {
         let mut writer = Writer::create(&site, &replica, Offset::ZERO)?;
         writer.append_records(&site, &records)?;
@@ -381,7 +386,8 @@ async fn in_parallel<T: Send + 'static>(
     workers: &Workers,
     jobs: Vec<impl FnOnce() -> Result<T, RestoreError> + Send + 'static>,
 ) -> Result<Vec<T>, RestoreError> {
-    let (turns, mut running) = (&Semaphore::new(WRITERS), Vec::new());
+    let turns = &Semaphore::new(WRITERS);
+    let mut running = Vec::new();
     for job in jobs {
         running.push(async move {
             let _turn = turns.acquire().await;

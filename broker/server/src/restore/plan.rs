@@ -100,7 +100,8 @@ impl Plan {
             missing = Vec::from_iter([lost]);
         }
 
-        let (mut chunks, mut covered) = (Vec::new(), start);
+        let mut chunks = Vec::new();
+        let mut covered = start;
         for extent in remote_segments
             .iter()
             .map(|remote_segment| Extent::of_remote_segment(log.partition, *remote_segment))

@@ -67,7 +67,8 @@ impl Reader {
     fn admit(&mut self, batch: &RecordBatch, chunk: &Chunk) -> Result<bool, String> {
         let extent = chunk.offsets.start..chunk.object_end;
         let header = batch.header();
-        let (base, epoch) = (header.base_offset, header.partition_leader_epoch);
+        let base = header.base_offset;
+        let epoch = header.partition_leader_epoch;
         let misplaced = || format!("the batch at offset {base} in epoch {epoch} is out of order");
         batch.verify_crc().map_err(|error| error.to_string())?;
         let last = header.checked_last_offset().filter(|last| extent.contains(last));

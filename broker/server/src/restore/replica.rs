@@ -90,7 +90,8 @@ impl Writer {
         batches: &[RecordBatch],
     ) -> Result<(), RestoreError> {
         let bytes_max = APPEND_BYTES_MAX.min(self.replica.config.segment_bytes as usize);
-        let (mut records, mut first) = (Vec::new(), self.log.end_offset());
+        let mut records = Vec::new();
+        let mut first = self.log.end_offset();
         for batch in batches {
             let fits = batch.header().next_offset().get() - first.get() <= APPEND_OFFSETS_MAX
                 && records.len() + batch.size_in_bytes() <= bytes_max;
@@ -139,7 +140,8 @@ impl Writer {
         self.append(site, &markers)?;
         let end = self.log.close().map_err(|error| self.failed(&error))?;
         let Self { replica, log } = self;
-        let (start, path) = (log.start_offset(), log.dir().to_owned());
+        let start = log.start_offset();
+        let path = log.dir().to_owned();
         drop(log);
         if replica.deleted_at.is_some() {
             move_to_trash(site, &replica, &path, start..end)?;

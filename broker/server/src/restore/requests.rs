@@ -48,7 +48,8 @@ pub(super) async fn get_all(
     wanted: &[&Location],
     bytes_max: u64,
 ) -> Result<Vec<Bytes>, RestoreError> {
-    let (turns, mut requests) = (Semaphore::new(REQUESTS_MAX), Vec::new());
+    let turns = Semaphore::new(REQUESTS_MAX);
+    let mut requests = Vec::new();
     for group in Group::all(wanted, bytes_max) {
         requests.push(group.get(store, &turns));
     }

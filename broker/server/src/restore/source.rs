@@ -264,13 +264,15 @@ impl Source {
             self.missing.push(format!("{} is missing or damaged", incremental_segment.key()));
         }
         for log in &self.backup.logs {
-            let ((id, index), gaps) = (log.partition, self.missing_remote_segments(log));
+            let (id, index) = log.partition;
+            let gaps = self.missing_remote_segments(log);
             let Some(first) = gaps.first() else { continue };
             let trashed = image.trash().get(id).map(|it| &it.topic);
             let topic = image.topics().by_id(id).or(trashed);
             let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
             for Range { start, end } in &gaps {
-                let (last, prefix) = (end.plus(-1), RemoteSegmentName::prefix(log.partition));
+                let last = end.plus(-1);
+                let prefix = RemoteSegmentName::prefix(log.partition);
                 self.missing.push(format!(
                     "the offsets {start} to {last} of {topic}-{index} are missing or damaged in {prefix}"
                 ));
@@ -349,7 +351,8 @@ pub(super) fn gaps(
     wanted: Range<Offset>,
     parts: impl Iterator<Item = Range<Offset>>,
 ) -> Vec<Range<Offset>> {
-    let (mut gaps, mut covered) = (Vec::new(), wanted.start);
+    let mut gaps = Vec::new();
+    let mut covered = wanted.start;
     for part in parts.take_while(|part| part.start < wanted.end) {
         gaps.extend((covered < part.start).then_some(covered..part.start));
         covered = covered.max(part.end);

@@ -136,7 +136,8 @@ fn abort(offset: i64, producer: i64) -> RecordBatch {
 
 /// Returns the content and the offsets of some batches.
 fn joined(batches: &[RecordBatch]) -> (Vec<u8>, Range<Offset>) {
-    let (first, last) = (batches[0].header(), batches[batches.len() - 1].header());
+    let first = batches[0].header();
+    let last = batches[batches.len() - 1].header();
     let bytes = batches.iter().flat_map(|batch| batch.bytes().iter().copied());
     (bytes.collect(), first.base_offset..last.next_offset())
 }
@@ -194,7 +195,8 @@ impl Setup {
 
     /// Adds an incremental segment, and returns its key.
     fn add_incremental_segment(&mut self, slices: &[(i32, Vec<RecordBatch>)]) -> String {
-        let (mut directory, mut content) = (Vec::new(), Vec::new());
+        let mut directory = Vec::new();
+        let mut content = Vec::new();
         for (index, batches) in slices {
             let (bytes, Range { start: first, end }) = joined(batches);
             directory.push(IncrementalSlice {
@@ -226,7 +228,8 @@ impl Setup {
     /// Gives a partition its only remote segment.
     fn add_remote_segment(&mut self, index: i32, batches: &[RecordBatch], is_compacted: bool) {
         let (content, Range { start: first, end }) = joined(batches);
-        let (id, bytes) = (EpochRangeId { epoch: EPOCH, number: 1 }, content.len() as u64);
+        let id = EpochRangeId { epoch: EPOCH, number: 1 };
+        let bytes = content.len() as u64;
         let epoch_ranges = [EpochRange { id, first, end }].into();
         self.backup.logs[index as usize].remote =
             RemoteLog { start: first, epoch_ranges, is_compacted, ..RemoteLog::default() };
@@ -304,7 +307,8 @@ fn adopted(disk: &MemDisk) -> Option<Adopted> {
 /// Opens the logs like a broker, and checks that none needs a recovery.
 fn start(disk: &MemDisk) -> Vec<Found> {
     assert!(adopted(disk).is_some_and(|it| it.is_restored()));
-    let (cluster_id, fresh_directory_id) = (ClusterId::new("new"), DirectoryId::from_random(0));
+    let cluster_id = ClusterId::new("new");
+    let fresh_directory_id = DirectoryId::from_random(0);
     let owner = Owner { node_id: ME, cluster_id, fresh_directory_id };
     let [a, b, _] =
         DIRS.map(|dir| LogDir::open(&disk.any(), Path::new(dir), &owner).expect("it opens"));
@@ -319,10 +323,12 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
     assert!(dir.last_shutdown().is_clean());
     let [points, starts, visible, _] = Checkpoint::ALL.map(|it| dir.read(it).expect("readable"));
     assert_eq!(start_checksum::matches(dir.disk(), dir.path(), &starts), Some(true));
-    let (files, mut found) = (OpenFiles::new(dir.disk().clone(), FILES), Vec::new());
+    let files = OpenFiles::new(dir.disk().clone(), FILES);
+    let mut found = Vec::new();
     for folder in dir.folders().expect("readable") {
         let Folder::Partition(id) = folder else { continue };
-        let (start, end) = (starts.get(&id).copied().unwrap_or_default(), points[&id]);
+        let start = starts.get(&id).copied().unwrap_or_default();
+        let end = points[&id];
         let opening = Opening {
             topic_id: Some(TOPIC),
             clean_shutdown: true,
@@ -344,7 +350,8 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_gets_incremental_segments_and_compacted_runs_and_aborts_open_transactions() {
-    let (mut setup, disk) = (varied(), MemDisk::new());
+    let mut setup = varied();
+    let disk = MemDisk::new();
     let objects = Mutex::new(setup.store.objects.lock().clone());
     setup.store = Arc::new(Memory { objects, is_flaky: true, ..Memory::default() });
     setup.chunk_bytes = CHUNK_BYTES;
@@ -385,7 +392,8 @@ async fn after_a_power_cut_at_any_step_a_start_is_refused_until_the_restore_is_r
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_onto_a_full_disk_can_be_repeated() {
-    let (setup, disk) = (varied(), MemDisk::new());
+    let setup = varied();
+    let disk = MemDisk::new();
     disk.set_capacity(Some(500));
     assert!(setup.refusal(&disk).await.contains("If the disk is full"));
     disk.set_capacity(None);
@@ -417,7 +425,8 @@ async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted()
     let first = setup.add_incremental_segment(&[(0, plain(0..2)), (1, plain(0..4))]);
     let second = setup.add_incremental_segment(&[(0, plain(2..4))]);
     setup.add_incremental_segment(&[(0, plain(4..6))]);
-    let (whole, disk) = (MemDisk::new(), MemDisk::new());
+    let whole = MemDisk::new();
+    let disk = MemDisk::new();
     setup.restore(&whole).await.expect("nothing is missing");
 
     let mut damaged = setup.store.objects.lock()[&first].to_vec();
@@ -439,7 +448,8 @@ async fn a_log_ends_before_a_missing_or_damaged_batch_only_if_that_is_accepted()
 
 #[tokio::test(start_paused = true)]
 async fn a_compacted_log_skips_only_its_missing_and_damaged_objects() {
-    let (mut setup, disk) = (Setup::new(&[4..10, 0..0]), MemDisk::new());
+    let mut setup = Setup::new(&[4..10, 0..0]);
+    let disk = MemDisk::new();
     setup.add_remote_segment(0, &plain(0..4), true);
     setup.store.objects.lock().clear();
     setup.add_incremental_segment(&[(0, plain(4..6))]);
@@ -476,7 +486,8 @@ async fn a_node_is_restored_only_until_the_new_cluster_has_a_consistent_backup()
 
 #[tokio::test(start_paused = true)]
 async fn missing_history_is_reported_and_leaves_the_incremental_segment_intact() {
-    let (mut setup, disk) = (varied(), MemDisk::new());
+    let mut setup = varied();
+    let disk = MemDisk::new();
     setup
         .store
         .objects
@@ -490,7 +501,8 @@ async fn missing_history_is_reported_and_leaves_the_incremental_segment_intact()
 
 #[tokio::test(start_paused = true)]
 async fn the_logs_of_a_deleted_topic_go_to_the_trash() {
-    let (mut setup, disk) = (varied(), MemDisk::new());
+    let mut setup = varied();
+    let disk = MemDisk::new();
     setup.backup.records.push(Record::from(TrashTopicRecord { id: TOPIC, deleted_at: TIME }));
     setup.restore(&disk).await.expect("it is restored");
     disk.crash(1);

@@ -56,7 +56,9 @@ impl Task {
     }
 
     fn gap(&self, offsets: Range<Offset>, why: &str) -> Gap {
-        let (id, first, last) = (&self.id, offsets.start, offsets.end.plus(-1));
+        let id = &self.id;
+        let first = offsets.start;
+        let last = offsets.end.plus(-1);
         let description = if !self.plan.skips_gaps {
             format!("{id} lacks its records from offset {first} on: {why}")
         } else if self.is_compacted {
@@ -118,7 +120,8 @@ impl Transfer<'_> {
     ) -> Result<(), RestoreError> {
         let mut waves = waves(tasks, self.chunk_bytes).into_iter();
         let mut wave = waves.next().unwrap_or_default();
-        let (mut content, mut paused) = (self.fetch(&wave).await?, None);
+        let mut content = self.fetch(&wave).await?;
+        let mut paused = None;
         while !wave.is_empty() {
             let bytes = content.iter().map(|chunk| chunk.len() as u64).sum();
             let next = waves.next().unwrap_or_default();
@@ -149,10 +152,12 @@ impl Transfer<'_> {
         content: Vec<Bytes>,
         mut paused: Option<Box<Cursor>>,
     ) -> Result<Vec<Advance>, RestoreError> {
-        let (mut content, mut jobs) = (content.into_iter(), Vec::new());
+        let mut content = content.into_iter();
+        let mut jobs = Vec::new();
         for step in wave {
             let content = Vec::from_iter(content.by_ref().take(step.chunks.len()));
-            let (site, cursor) = (Arc::clone(self.site), paused.take());
+            let site = Arc::clone(self.site);
+            let cursor = paused.take();
             let accepts_loss = self.accepts_loss;
             jobs.push(move || step.perform(&site, cursor, content, accepts_loss));
         }
@@ -163,7 +168,9 @@ impl Transfer<'_> {
 /// Divides tasks into waves that fill all requests in flight.
 fn waves(tasks: Vec<Task>, chunk_bytes: u64) -> Vec<Vec<Step>> {
     let bytes_max = chunk_bytes * REQUESTS_MAX as u64;
-    let (mut waves, mut wave, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut waves = Vec::new();
+    let mut wave = Vec::new();
+    let mut bytes = 0;
     for task in tasks.into_iter().map(Arc::new) {
         let mut first = 0;
         for (at, chunk) in task.plan.chunks.iter().enumerate() {

@@ -124,7 +124,8 @@ impl FairScheduler {
         origin: Origin,
         connection: impl Future<Output = T>,
     ) -> T {
-        let (handle, mut connection) = (SchedulerHandle::new(self, origin), pin!(connection));
+        let handle = SchedulerHandle::new(self, origin);
+        let mut connection = pin!(connection);
         handle.begin();
         poll_fn(|cx| handle.poll_time_slice(cx, |cx| connection.as_mut().poll(cx))).await
     }

@@ -51,7 +51,8 @@ impl Slots {
 
     /// Returns the number of turns that count for this tenant, and for the others.
     pub(super) fn turns(&self, tag: Tag) -> (usize, usize) {
-        let (mut own, mut others) = (0, 0);
+        let mut own = 0;
+        let mut others = 0;
         for slot in &self.0 {
             match slot.load(SeqCst) & !REVIEWED {
                 FREE => {}

@@ -64,7 +64,8 @@ async fn append(
 ) -> Result<bool, ErrorCode> {
     let hosted = leader::hosted(broker)?;
     let config = broker.partitions.resolve_topic(&broker.image(), &hosted.id.topic);
-    let (signal, bytes) = (Signal::after(1), batch.size_in_bytes());
+    let signal = Signal::after(1);
+    let bytes = batch.size_in_bytes();
     let all = AllReplicas {
         min_insync_replicas: config.min_insync_replicas,
         silence: broker.peers.lease.silence(),

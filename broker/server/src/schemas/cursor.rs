@@ -13,7 +13,8 @@ pub(super) fn at(partition: &Partition, offset: Offset) -> SchemaCursor {
 
 /// Returns the offset of a cursor, if the log has the same records before it as the cursor's owner has read.
 pub(super) fn find(partition: &Partition, cursor: SchemaCursor) -> Option<Offset> {
-    let (offsets, offset) = (partition.offsets(), Offset(cursor.offset));
+    let offsets = partition.offsets();
+    let offset = Offset(cursor.offset);
     let is_within = (offsets.start..=offsets.end).contains(&offset);
     (is_within && at(partition, offset) == cursor).then_some(offset)
 }

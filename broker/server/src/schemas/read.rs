@@ -77,7 +77,8 @@ async fn load(
     Range { start: from, end }: Range<Offset>,
 ) -> Result<(Bytes, Offset), ErrorCode> {
     let Some(local) = LocalRead::plan(hosted, from..end)? else {
-        let (place, all) = ((hosted, from), Isolation::ReadUncommitted);
+        let place = (hosted, from);
+        let all = Isolation::ReadUncommitted;
         let chunk = reads::read(&broker.partitions, &READER, place, PART_BYTES, all).await?;
         let next = chunk.end().ok_or(ErrorCode::OffsetNotAvailable)?;
         return Ok((chunk.bytes, next));
@@ -109,7 +110,8 @@ struct LocalRead {
 impl LocalRead {
     /// Returns `None` if only the object store has the first records.
     fn plan(hosted: &HostedPartition, wanted: Range<Offset>) -> Result<Option<Self>, ErrorCode> {
-        let (partition, from) = (hosted.lock_briefly()?, wanted.start);
+        let partition = hosted.lock_briefly()?;
+        let from = wanted.start;
         let log = partition.log();
         if from < log.start_offset() {
             return Ok(None);
@@ -138,7 +140,8 @@ struct Part {
 impl Part {
     /// Checks the bytes that were read for a range of offsets. The header of a damaged batch may claim any offsets.
     fn of(bytes: Bytes, offsets: Range<Offset>) -> Self {
-        let (mut next, mut intact_bytes) = (offsets.start, 0);
+        let mut next = offsets.start;
+        let mut intact_bytes = 0;
         for batch in batches(bytes.clone()).map_while(Result::ok) {
             let last = batch.header().checked_last_offset();
             let Some(last) = last.filter(|last| (next..offsets.end).contains(last)) else { break };

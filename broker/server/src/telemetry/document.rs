@@ -69,7 +69,8 @@ fn table(text: &mut String, title: &str, rows: &[MetricRow]) {
             .map(|alias| format!("`{}` ({})", alias.name, alias.compat.name()))
             .collect();
         let help = row.help.trim().replace('\n', " ");
-        let (name, kind) = (row.name, row.kind.name());
+        let name = row.name;
+        let kind = row.kind.name();
         let _ = writeln!(text, "| `{name}{labels}` | {kind} | {help} | {} |", aliases.join(", "));
     }
 }

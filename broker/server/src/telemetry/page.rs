@@ -216,7 +216,8 @@ mod tests {
 
     #[test]
     fn long_labels_cannot_make_a_page_grow_without_limit() {
-        let (mut page, label) = (Page::new(&[]), "x".repeat(BYTES_MAX / 64));
+        let mut page = Page::new(&[]);
+        let label = "x".repeat(BYTES_MAX / 64);
         (0..100).for_each(|_| page.sample(&crate::telemetry::rows::GROUP_MEMBERS, &[&label], 1.0));
         assert_eq!(page.dropped, 36);
     }

@@ -36,7 +36,8 @@ impl<T: Default> Registry<T> {
         if names.len() >= NAMES_MAX {
             return Arc::clone(&self.unnamed);
         }
-        let (name, handle) = (Arc::<str>::from(name), Arc::new(T::default()));
+        let name = Arc::<str>::from(name);
+        let handle = Arc::new(T::default());
         prepare(&handle, &name);
         names.insert(name, Arc::clone(&handle));
         handle

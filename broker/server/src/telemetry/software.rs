@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn a_client_is_reported_while_it_has_connections() {
-        let (software, listener) = (Arc::new(Software::default()), Arc::from("L"));
+        let software = Arc::new(Software::default());
+        let listener = Arc::from("L");
         let first = software.track(&listener, "a", "1");
         let second = software.track(&listener, "a", "1");
         let one = |count| vec![format!("{{listener=\"L\",software=\"a\",version=\"1\"}} {count}")];
@@ -113,7 +114,8 @@ mod tests {
 
     #[test]
     fn clients_beyond_the_maximum_are_counted_together() {
-        let (software, listener) = (Arc::new(Software::default()), Arc::from("L"));
+        let software = Arc::new(Software::default());
+        let listener = Arc::from("L");
         let guards: Vec<SoftwareGuard> = (0..2 * NAMES_MAX)
             .map(|number| software.track(&listener, "a", &number.to_string()))
             .collect();

@@ -57,7 +57,8 @@ impl Guard {
     }
 
     async fn decide(&self, id: NodeId, request: &Value) -> Result<(), Failure> {
-        let (api, name) = (Api::of_this_pod()?, format!("{}-{id}", self.cluster.name));
+        let api = Api::of_this_pod()?;
+        let name = format!("{}-{id}", self.cluster.name);
         let pod = api.find(Object::Pod(&name)).await?;
         if pod.is_null() || pod["metadata"]["deletionTimestamp"].is_string() {
             return Ok(());

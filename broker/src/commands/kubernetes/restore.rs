@@ -25,7 +25,8 @@ impl RestoreVolume {
         let Some(later) = self.restore.superseding_backup().await? else {
             return Box::pin(self.restore.restore(&mut io::stdout())).await;
         };
-        let (id, key) = (&later.cluster_id, later.key());
+        let id = &later.cluster_id;
+        let key = later.key();
         // If all volumes are lost again, the pods must not found an empty cluster.
         self.cluster.view().await.map_err(|failure| {
             failure.so(format!("cluster {id} was restored earlier, but does not respond")).advise(format!(

@@ -66,7 +66,8 @@ impl PreUpgrade {
 
 impl PostUpgrade {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let (api, cluster) = (Api::of_this_pod()?, &self.cluster);
+        let api = Api::of_this_pod()?;
+        let cluster = &self.cluster;
         // The guard keeps a pod until it is empty, and the other hook may have been disabled.
         if has_surplus(&api.get(Object::StatefulSet(&cluster.name)).await?, self.replicas) {
             drain_surplus(cluster, self.replicas).await?;
@@ -106,7 +107,8 @@ impl PostUpgrade {
             if is_current && counts == [u64::from(self.replicas); 3] {
                 return Ok(());
             }
-            let ([pods, updated, ready], wanted) = (counts, self.replicas);
+            let [pods, updated, ready] = counts;
+            let wanted = self.replicas;
             let mut lines = vec![format!(
                 "waiting for {wanted} pods: {pods} exist, {updated} updated, {ready} ready"
             )];
@@ -129,7 +131,8 @@ fn obstacle(pod: &Value, revision: &Value) -> Result<Option<String>, Failure> {
     let list = |name: &str| pod["status"][name].as_array().into_iter().flatten();
     let name = pod["metadata"]["name"].as_str().unwrap_or_default();
     let explain = |state: &Value| {
-        let (reason, message) = (state["reason"].as_str()?, state["message"].as_str()?);
+        let reason = state["reason"].as_str()?;
+        let message = state["message"].as_str()?;
         Some(format!("pod {name}: {reason}: {}", message.trim()))
     };
     let mut containers = list("initContainerStatuses").chain(list("containerStatuses"));

@@ -65,7 +65,8 @@ async fn respond(
     let stream = TokioIo::new(timeout(HEAD_TIMEOUT, acceptor(tls_dir)?.accept(stream)).await??);
     let service = service_fn(|request: Request<_>| async move {
         // The API server has no credentials for webhooks by default, but only it knows the path.
-        let (path, token) = (request.uri().path(), fs::read(tls_dir.join("token"))?);
+        let path = request.uri().path();
+        let token = fs::read(tls_dir.join("token"))?;
         if verify_slices_are_equal(path.trim_start_matches('/').as_bytes(), &token).is_err() {
             return Ok(StatusCode::NOT_FOUND.into_response());
         }

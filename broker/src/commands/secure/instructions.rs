@@ -10,8 +10,10 @@ use super::renewal::Step;
 use super::{ADMIN, MONITORING, PASSWORD_FILE};
 
 pub(super) fn for_new_cluster(settings: &ClusterSettings<'_>) -> String {
-    let (dir, first) = (settings.dir.display(), &settings.hosts[0]);
-    let (start, console) = (start(settings, first), settings.http_address(first));
+    let dir = settings.dir.display();
+    let first = &settings.hosts[0];
+    let start = start(settings, first);
+    let console = settings.http_address(first);
     format!(
         "created the files in {dir}
 
@@ -33,7 +35,8 @@ Keep ca.key away from the brokers: it can sign certificates for any host.
 
 /// Returns the instructions for adding these hosts, of which there must be at least one.
 pub(super) fn for_new_brokers(settings: &ClusterSettings<'_>, hosts: &[String]) -> String {
-    let (dir, start) = (settings.dir.display(), start(settings, &hosts[0]));
+    let dir = settings.dir.display();
+    let start = start(settings, &hosts[0]);
     let allowed: String = hosts.iter().map(|host| format!(" --allow User:CN={host}")).collect();
     let targets: Vec<String> = hosts.iter().map(|host| settings.http_address(host)).collect();
     let targets = targets.join(", ");
@@ -72,7 +75,8 @@ pub(super) fn for_renewal(dir: &Path, hosts: &[String], ends: Option<Duration>) 
 
 /// Returns the instructions after a step of replacing the authority.
 pub(super) fn after_step(dir: &Path, step: Step, hosts: &[String]) -> String {
-    let (dir, hosts) = (dir.display(), hosts.join(", "));
+    let dir = dir.display();
+    let hosts = hosts.join(", ");
     match step {
         Step::Add => format!(
             "step 1 of 3: {dir}/ca.pem trusts the old authority and a new one

@@ -57,7 +57,8 @@ impl<'a> ClusterSettings<'a> {
     /// Returns `server.properties` for the node on this host.
     pub(super) fn broker(&self, host: &str, node: usize) -> String {
         let Self { broker_dir, hosts, port, http_port, admin, broker: (user, password), .. } = self;
-        let (dir, network) = (broker_dir.display(), self.network(host, node));
+        let dir = broker_dir.display();
+        let network = self.network(host, node);
         let all = if host.contains(':') { "[::]" } else { "0.0.0.0" };
         let replicas = hosts.len().min(3);
         let in_sync = if replicas == 3 { 2 } else { 1 };
@@ -97,7 +98,8 @@ impl<'a> ClusterSettings<'a> {
 
     /// Returns the lines with the roles and addresses of a node. Nodes that were added later are only brokers.
     fn network(&self, host: &str, node: usize) -> String {
-        let (port, controllers) = (self.port, self.port + 1);
+        let port = self.port;
+        let controllers = self.port + 1;
         let is_controller = node <= self.hosts.len();
         let listeners = |host: &str| match is_controller {
             true => format!("SASL_SSL://{host}:{port},CONTROLLER://{host}:{controllers}"),
@@ -133,7 +135,9 @@ impl<'a> ClusterSettings<'a> {
 
     /// Returns the administrator's settings, for `sapwood`, Kafka's scripts, Java and Logstash.
     pub(super) fn client(&self) -> String {
-        let (bootstrap, dir, admin) = (self.bootstrap(), self.dir.display(), &self.admin);
+        let bootstrap = self.bootstrap();
+        let dir = self.dir.display();
+        let admin = &self.admin;
         format!(
             "bootstrap.servers={bootstrap}\n\
              security.protocol=SASL_SSL\n\

@@ -147,8 +147,8 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
         .advise("add a broker with --host NAME, renew the certificates with --renew, or choose another directory"));
     }
     let authority = files.authority("ca.key")?;
-    let (admin, nodes) =
-        (Properties::parse(files.read(ADMIN)?.as_bytes()).ok(), files.properties());
+    let admin = Properties::parse(files.read(ADMIN)?.as_bytes()).ok();
+    let nodes = files.properties();
     let settings =
         admin.and_then(|admin| ClusterSettings::parse(dir, &admin, &nodes)).ok_or_else(|| {
             Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))

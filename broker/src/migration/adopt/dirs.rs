@@ -210,7 +210,8 @@ fn check_owner(path: &Path) -> Option<Problem> {
 /// A file that this user can write through its group passes, as on a Kubernetes volume. Root gets no such exception: it can write all
 /// files, but the owner could not write the files that root creates.
 fn foreign_file(path: &Path, depth: u8) -> Option<(PathBuf, u32)> {
-    let (me, info) = (geteuid(), fs::metadata(path).ok()?);
+    let me = geteuid();
+    let info = fs::metadata(path).ok()?;
     if info.uid() != me.as_raw() && (me.is_root() || access(path, Access::WRITE_OK).is_err()) {
         return Some((path.into(), info.uid()));
     }

@@ -171,7 +171,9 @@ impl Replicas {
 
     /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.
     fn check_in_sync(&self, image: &Image, me: NodeId) -> impl Iterator<Item = Problem> {
-        let (mut lost, mut missing, mut offline) = (Vec::new(), Vec::new(), Vec::new());
+        let mut lost = Vec::new();
+        let mut missing = Vec::new();
+        let mut offline = Vec::new();
         for topic in image.topics().iter() {
             for (partition, state) in topic.numbered() {
                 let id = TopicPartition { topic: topic.name.clone(), partition };

@@ -101,7 +101,8 @@ impl Summary {
         dirs: &Dirs,
         replicas: &Replicas,
     ) -> Self {
-        let (image, roles) = (&adopted.image, &config.node.process_roles);
+        let image = &adopted.image;
+        let roles = &config.node.process_roles;
         let roles = [(roles.controller, "controller"), (roles.broker, "broker")];
         let brokers = image.brokers().iter().map(|broker| broker.id);
         let nodes: BTreeSet<_> = brokers.chain(adopted.voters.iter().copied()).collect();
@@ -133,7 +134,8 @@ impl Summary {
 
     fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let Self { metadata_version, cluster_id, node_id, state, end_offset, epoch, .. } = self;
-        let (nodes, roles) = (counted(self.nodes, "node"), self.roles.join(" and "));
+        let nodes = counted(self.nodes, "node");
+        let roles = self.roles.join(" and ");
         writeln!(
             out,
             "Apache Kafka, metadata.version {metadata_version}, cluster {cluster_id} of {nodes}"
@@ -151,8 +153,8 @@ impl Summary {
             counted(self.delegation_tokens, "delegation token"),
         ];
         writeln!(out, "kept        {}", kept.join(", "))?;
-        let (replicas, groups) =
-            (counted(self.local_partitions, "replica"), counted(self.local_groups, "group"));
+        let replicas = counted(self.local_partitions, "replica");
+        let groups = counted(self.local_groups, "group");
         writeln!(out, "here        {replicas} ({}), {groups}", size(self.local_bytes))
     }
 }

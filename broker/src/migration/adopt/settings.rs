@@ -54,7 +54,8 @@ pub(super) fn check_dynamic(
             match check_value(resource, key, value, local_only) {
                 Some(problem) => {
                     problems.push(problem);
-                    let (resource, key) = (resource.clone(), Arc::clone(key));
+                    let resource = resource.clone();
+                    let key = Arc::clone(key);
                     removals.push(Record::from(ConfigRecord { resource, key, value: None }));
                 }
                 None => problems.extend(without_effect(resource, key)),
@@ -159,7 +160,8 @@ mod tests {
     #[test]
     fn a_stored_value_is_kept_dropped_or_refused() {
         use Severity::{Error, Info, Warning};
-        let (topic, brokers) = (ConfigResource::topic(&clicks()), ConfigResource::all_brokers());
+        let topic = ConfigResource::topic(&clicks());
+        let brokers = ConfigResource::all_brokers();
         assert_eq!(checked(&topic, "retention.ms=5", &[]), (vec![], true));
         assert_eq!(checked(&topic, "preallocate=true", &[]), (vec![Info], true));
         assert_eq!(checked(&topic, "message.format.version=2.8", &[]), (vec![Info], false));

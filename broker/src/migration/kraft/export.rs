@@ -249,7 +249,8 @@ impl Export {
     fn acl(&mut self, record: &AclRecord) -> Result<Option<MetadataRecord>, ExportError> {
         let AclRecord { pattern, entry, .. } = record;
         if entry.host.contains('/') && self.level < ADDRESS_RANGE_LEVEL {
-            let (principal, host) = (entry.principal.to_string(), entry.host.to_string());
+            let principal = entry.principal.to_string();
+            let host = entry.host.to_string();
             return Err(ExportError::AddressRange { principal, host });
         }
         if entry.operation == Operation::TwoPhaseCommit && self.level < TWO_PHASE_COMMIT_LEVEL {

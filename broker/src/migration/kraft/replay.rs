@@ -44,7 +44,8 @@ impl Replay {
     pub(super) fn batch(&mut self, batch: &RecordBatch, from: Offset) -> Result<(), Problem> {
         for record in batch.records()? {
             let record = record?;
-            let (offset, value) = (record.offset, record.value.unwrap_or_default());
+            let offset = record.offset;
+            let value = record.value.unwrap_or_default();
             if offset < from {
                 continue;
             }

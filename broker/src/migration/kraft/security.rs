@@ -91,7 +91,8 @@ impl Security {
             records.push(ScramCredentialRecord { user, hash, credential: Some(credential) }.into());
         }
         for entry in self.acls.values() {
-            let (principal, name) = (entry.principal.as_str(), entry.resource_name.as_str());
+            let principal = entry.principal.as_str();
+            let name = entry.resource_name.as_str();
             let unknown = || {
                 format!(
                     "the ACL of {principal} for {name:?} has an unknown type or operation. Remove it with kafka-acls.sh"

@@ -31,7 +31,8 @@ const EARLIER: [&str; 11] =
 const TOPIC_ID: Uuid = Uuid::from_u128(500);
 
 fn read(files: &[(&str, &[u8])]) -> Result<KafkaMetadata, Problem> {
-    let (disk, dir) = (MemDisk::new(), Path::new("/metadata"));
+    let disk = MemDisk::new();
+    let dir = Path::new("/metadata");
     disk.create_dir(dir).expect("room");
     for (name, bytes) in files {
         write_file(&disk.any(), &dir.join(name), bytes).expect("room");
@@ -311,7 +312,8 @@ fn a_released_topic_is_not_tiered() {
     let resource = ConfigResource::topic(&image.topic("orders").expect("the topic").name);
     let keys = ["remote.backup.enable", "remote.log.copy.disable", "remote.storage.enable"];
     let settings = keys.map(|key| {
-        let (resource, value) = (resource.clone(), Some("true".into()));
+        let resource = resource.clone();
+        let value = Some("true".into());
         Record::from(ConfigRecord { resource, key: key.into(), value })
     });
     let tiered = export(&image.apply(&settings), "4.4").expect("possible");

@@ -54,8 +54,8 @@ impl Topics {
         &mut self,
         change: kafka::PartitionChangeRecord,
     ) -> Result<(), String> {
-        let (Topic { name, partitions }, index) =
-            (self.topic(change.topic_id)?, change.partition_id);
+        let Topic { name, partitions } = self.topic(change.topic_id)?;
+        let index = change.partition_id;
         let partition = partitions.get_mut(&index);
         merge(partition.ok_or_else(|| format!("partition {name}-{index} does not exist"))?, change);
         Ok(())
@@ -98,8 +98,8 @@ impl Topics {
     pub(super) fn directories(&self) -> BTreeMap<(TopicId, PartitionIndex, NodeId), Uuid> {
         let mut found = BTreeMap::new();
         for partition in self.by_id.values().flat_map(|topic| topic.partitions.values()) {
-            let (topic, index) =
-                (TopicId(partition.topic_id), PartitionIndex(partition.partition_id));
+            let topic = TopicId(partition.topic_id);
+            let index = PartitionIndex(partition.partition_id);
             let known = replica_dirs(partition).filter(|(_, dir)| *dir >= FIRST_DIRECTORY);
             found.extend(known.map(|(node, dir)| ((topic, index, NodeId(node)), dir)));
         }

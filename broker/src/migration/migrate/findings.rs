@@ -225,7 +225,8 @@ fn old_formats(source: &Source, method: Method) -> Option<Finding> {
 }
 
 fn broker_settings(source: &Source) -> Vec<Finding> {
-    let (mut findings, mut ignored) = (Vec::new(), BTreeSet::new());
+    let mut findings = Vec::new();
+    let mut ignored = BTreeSet::new();
     for (key, value) in &source.broker_settings {
         for problem in config::problems_of(key, value) {
             if problem.severity == Severity::Error {

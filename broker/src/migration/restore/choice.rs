@@ -143,7 +143,8 @@ impl ChoiceArgs {
                 Ok((source, _)) if source.backup.logs.is_empty() => {}
                 Ok((source, losses)) if source.missing.is_empty() && losses.is_empty() => {
                     let partitions = counted(source.backup.logs.len(), "partition");
-                    let (age, key) = (age(name, node.now()), name.key());
+                    let age = age(name, node.now());
+                    let key = name.key();
                     return Ok(format!(
                         "take the newest complete backup, which is {age} old and has {partitions}: --backup {key}"
                     ));

@@ -79,7 +79,8 @@ pub(super) fn broker_list(to: &Destination) -> String {
 
 /// Returns the voters. If this one is a broker too, so presumably are the others. Their racks are unknown.
 fn default_brokers(config: &BrokerConfig) -> Result<Vec<Broker>, Failure> {
-    let (roles, voters) = (&config.node.process_roles, &config.cluster.voters);
+    let roles = &config.node.process_roles;
+    let voters = &config.cluster.voters;
     let is_combined = roles.broker && roles.controller;
     if is_combined && named(config).len() <= 1 {
         Ok(vec![(config.cluster.node_id, None)])

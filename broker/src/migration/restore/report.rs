@@ -139,7 +139,8 @@ impl Report<'_> {
     fn print_backup(&self, is_wide: bool, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let Choice { name, clusters, .. } = self.choice;
         for Cluster { id, backups } in clusters {
-            let (count, last) = (counted(backups.len(), "backup"), age(&backups[0], self.now));
+            let count = counted(backups.len(), "backup");
+            let last = age(&backups[0], self.now);
             line(out, "found", &format!("cluster {id}: {count}, the last {last} ago"))?;
             for backup in backups.iter().filter(|_| is_wide) {
                 writeln!(out, "{:INDENT$}{}  {} ago", "", backup.key(), age(backup, self.now))?;
@@ -177,8 +178,8 @@ impl Report<'_> {
     ) -> io::Result<()> {
         let brief = |all: Vec<String>| if is_wide { all } else { shortened(all) };
         if self.choice.source.is_some() {
-            let (topics, partitions) =
-                (counted(content.topics, "topic"), counted(content.partitions, "partition"));
+            let topics = counted(content.topics, "topic");
+            let partitions = counted(content.partitions, "partition");
             let records = counted(usize::try_from(content.records).unwrap_or(usize::MAX), "record");
             let days = content.span_ms.map(|ms| (ms / DAY_MS) as usize).filter(|days| *days > 0);
             let days =
@@ -209,7 +210,8 @@ impl Report<'_> {
         let brokers = broker_list(&self.request.to);
         line(out, "new cluster", &format!("{id}, brokers {brokers}"))?;
         let Some(outcome) = self.outcome else { return Ok(()) };
-        let (replicas, bytes) = (counted(outcome.partitions, "replica"), size(outcome.bytes));
+        let replicas = counted(outcome.partitions, "replica");
+        let bytes = size(outcome.bytes);
         let aborted = counted(outcome.aborted_transactions, "open transaction");
         line(out, "here", &format!("{replicas}, {bytes} downloaded, {aborted} aborted"))
     }
@@ -248,8 +250,8 @@ impl Content {
         let span_ms = source
             .oldest_remote_segment()
             .map(|oldest| source.name.time.get().saturating_sub(oldest.get()).max(0));
-        let (mut topics, mut content) =
-            (BTreeSet::new(), Self { notes, span_ms, ..Self::default() });
+        let mut topics = BTreeSet::new();
+        let mut content = Self { notes, span_ms, ..Self::default() };
         for log in &source.backup.logs {
             let (id, index) = log.partition;
             // The others are in the trash.

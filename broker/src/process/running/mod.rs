@@ -33,7 +33,8 @@ impl Running {
     /// Starts a broker. When this returns, it serves clients.
     pub async fn start(settings: Settings) -> Result<Self, StartError> {
         let mut platform = Platform::system();
-        let (clock, config) = (platform.clock, settings.broker().clone());
+        let clock = platform.clock;
+        let config = settings.broker().clone();
         platform.store =
             store::open(&config).map_err(|error| StartError::Store(error.to_string()))?;
         // Bind first, so that a second broker with the same port fails before it touches the log dirs.

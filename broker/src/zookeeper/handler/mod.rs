@@ -58,7 +58,8 @@ impl<'a> Handler<'a> {
         handshake: &Handshake<'_>,
     ) -> Result<Self, Failure> {
         let random = &service.broker.platform().random;
-        let (connection, fresh) = (ConnectionId(random.seed()), random.uuid().into_bytes());
+        let connection = ConnectionId(random.seed());
+        let fresh = random.uuid().into_bytes();
         let password = if handshake.session == 0 { fresh.as_slice() } else { handshake.password };
         let secret = Data(digest(&SHA256, password).as_ref().to_vec());
         let command = if handshake.session == 0 {

@@ -27,12 +27,15 @@ impl Handler<'_> {
             let why = "ZooKeeper's ACLs are not supported. Use world:anyone, and Kafka's ACLs";
             return Err(Failure::Refused(Code::InvalidAcl, why.to_owned()));
         }
-        let (names, bytes) = (path::names(path), data.unwrap_or_default());
+        let names = path::names(path);
+        let bytes = data.unwrap_or_default();
         match Area::of(&names) {
             Area::Stored => {
-                let (ephemeral, sequential) = (mode.is_ephemeral, mode.is_sequential);
+                let ephemeral = mode.is_ephemeral;
+                let sequential = mode.is_sequential;
                 let stem = path.strip_suffix(number).unwrap_or(path);
-                let (path, data) = (stem.to_owned(), stored(data)?);
+                let path = stem.to_owned();
+                let data = stored(data)?;
                 let create = Change::Create { path, data, ephemeral, sequential };
                 let (created, stat) = self.change_node(create).await?;
                 let number = created.strip_prefix(stem).unwrap_or_default();
@@ -60,7 +63,8 @@ impl Handler<'_> {
         version: i32,
     ) -> Result<Stat, Failure> {
         let path = self.resolve(spelled, true)?;
-        let (names, bytes) = (path::names(path), data.unwrap_or_default());
+        let names = path::names(path);
+        let bytes = data.unwrap_or_default();
         match Area::of(&names) {
             Area::Stored => {
                 let set = Change::SetData { path: path.to_owned(), data: stored(data)?, version };

@@ -101,7 +101,8 @@ impl Catalog<'_> {
         let brokers = self.image.brokers();
         let broker = brokers.get(id).filter(|_| brokers.is_active(id))?;
         let endpoint = broker.endpoint(self.listener)?;
-        let (host, port) = (&*endpoint.host, endpoint.port);
+        let host = &*endpoint.host;
+        let port = endpoint.port;
         let authority = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
         let endpoints = [format!("PLAINTEXT://{authority}:{port}")];
         let mut document = json!({
@@ -161,7 +162,8 @@ fn topic_view(topic: &Topic, below: &[&str]) -> Option<View> {
 
 fn state(partition: &Partition) -> Value {
     let leader = partition.leader.map_or(-1, NodeId::get);
-    let (epoch, isr) = (partition.leader_epoch.get(), ids(&partition.isr));
+    let epoch = partition.leader_epoch.get();
+    let isr = ids(&partition.isr);
     json!({"version": 1, "controller_epoch": 1, "leader": leader, "leader_epoch": epoch, "isr": isr})
 }
 

@@ -130,7 +130,8 @@ impl Tree {
         version: i32,
     ) -> Result<(), Failure> {
         let node = self.changeable(path, version)?;
-        let (old, new) = (size(path, node.data.as_ref()), size(path, data.as_ref()));
+        let old = size(path, node.data.as_ref());
+        let new = size(path, data.as_ref());
         let growth = new.saturating_sub(old);
         let charged = node.address.clone();
         let own_growth = if charged == transaction.address { growth } else { new };

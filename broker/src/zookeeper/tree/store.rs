@@ -128,7 +128,8 @@ impl Store {
         let stamp = Stamp { zxid: self.zxid, time_ms: entry.time_ms };
         match entry.command {
             Command::Open { connection, address, secret, timeout_ms } => {
-                let (renewed, ephemerals) = (self.zxid, BTreeSet::new());
+                let renewed = self.zxid;
+                let ephemerals = BTreeSet::new();
                 self.open(Session { timeout_ms, renewed, connection, address, secret, ephemerals })
             }
             Command::Resume { session: id, connection, secret } => {
@@ -162,7 +163,8 @@ impl Store {
                 "too many sessions: at most {ADDRESS_SESSIONS_MAX} per address and {SESSIONS_MAX} in total are allowed"
             )));
         }
-        let (id, timeout_ms) = (SessionId(self.zxid), session.timeout_ms);
+        let id = SessionId(self.zxid);
+        let timeout_ms = session.timeout_ms;
         self.sessions.insert(id, session);
         Ok(Outcome::Session { id, timeout_ms })
     }

@@ -17,7 +17,8 @@ fn apply(store: &mut Store, command: Command) -> Result<Outcome, Failure> {
 }
 
 fn open(store: &mut Store, address: &str) -> SessionId {
-    let (address, secret) = (address.to_owned(), Data(vec![7]));
+    let address = address.to_owned();
+    let secret = Data(vec![7]);
     let open = Command::Open { connection: FIRST, address, secret, timeout_ms: 4000 };
     apply(store, open).expect("a session");
     SessionId(store.zxid())
@@ -34,7 +35,8 @@ fn ephemeral(path: &str, bytes: usize) -> Change {
 
 #[test]
 fn a_renewal_that_overtakes_an_expiry_keeps_the_session() {
-    let (mut store, mut expiry) = (Store::default(), Expiry::default());
+    let mut store = Store::default();
+    let mut expiry = Expiry::default();
     let at = |seconds| Instant(Duration::from_secs(seconds));
     let session = open(&mut store, "a");
     change(&mut store, session, ephemeral("/lock", 0)).expect("a node");
@@ -62,7 +64,8 @@ fn a_late_change_from_an_earlier_connection_is_refused() {
 #[test]
 fn a_full_address_leaves_room_for_others() {
     let mut store = Store::default();
-    let (greedy, other) = (open(&mut store, "a"), open(&mut store, "b"));
+    let greedy = open(&mut store, "a");
+    let other = open(&mut store, "b");
     let mut create = |index| change(&mut store, greedy, ephemeral(&format!("/{index}"), 60_000));
     let refusal = (0..40).find_map(|index| create(index).err());
     assert!(matches!(refusal, Some(Failure::Refused(Code::BadArguments, _))), "{refusal:?}");

@@ -31,7 +31,8 @@ pub(super) enum Service {
 
 impl Service {
     pub(super) fn new(url: &BucketUrl, config: &BrokerConfig) -> Result<Self, OpenError> {
-        let (keys, connector) = (Keys::of(config), Connector::new()?);
+        let keys = Keys::of(config);
+        let connector = Connector::new()?;
         match url.provider {
             Provider::S3 => Self::s3(url, &keys, connector),
             Provider::Google => Self::google(url, &keys, connector),

@@ -57,7 +57,8 @@ impl Folder {
         key: &'a str,
         work: impl FnOnce(&Tree, &str) -> Result<T, Failure> + Send + 'static,
     ) -> BoxFuture<'a, Result<T, StoreError>> {
-        let (tree, own_key) = (Arc::clone(&self.tree), key.to_owned());
+        let tree = Arc::clone(&self.tree);
+        let own_key = key.to_owned();
         Box::pin(async move {
             let outcome = self.threads.run(move || work(&tree, &own_key)).await;
             outcome.map_err(|failure| failure.into_error(operation, self, key))

@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn relative_offsets_stay_within_the_partition() {
-        let (start, end) = (Offset(5), Offset(10));
+        let start = Offset(5);
+        let end = Offset(10);
         assert_eq!(OffsetArg::BeforeEnd(3).offset(start, end), Some(Offset(7)));
         assert_eq!(OffsetArg::BeforeEnd(30).offset(start, end), Some(Offset(5)));
         assert_eq!(OffsetArg::AfterStart(30).offset(start, end), Some(Offset(10)));

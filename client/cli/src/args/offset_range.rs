@@ -77,7 +77,8 @@ mod tests {
         assert_eq!(parse(":end"), range(None, Some(RangeEnd::End)));
         let hour = Moment::Ago(3_600_000);
         assert_eq!(parse("@-1h:end"), range(Some(OffsetArg::Time(hour)), Some(RangeEnd::End)));
-        let (first, second) = (1_704_067_200_000, 1_704_153_600_000);
+        let first = 1_704_067_200_000;
+        let second = 1_704_153_600_000;
         let at = |ms| Moment::At(TimestampMs(ms));
         for text in [
             "@2024-01-01T00:00:2024-01-02T00:00",

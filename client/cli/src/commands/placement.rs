@@ -18,7 +18,8 @@ const RESERVE: &str = "storage.min.free.bytes";
 pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
     let ongoing = admin.reassignments().await?;
     let view = admin.cluster().refresh(TopicSelection::All).await?;
-    let (mut responding, mut brokers) = (log_dirs(admin).await?, BTreeMap::new());
+    let mut responding = log_dirs(admin).await?;
+    let mut brokers = BTreeMap::new();
     for Broker { id, rack, .. } in self::brokers(&view) {
         let mut broker = SurveyedBroker { rack, ..responding.remove(&id).unwrap_or_default() };
         if broker.dirs.is_empty() {

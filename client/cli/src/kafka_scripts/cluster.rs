@@ -119,7 +119,8 @@ fn run(args: Vec<String>) -> ExitCode {
 }
 
 async fn cluster(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
-    let (old, path) = (parsed.text(&CONFIG), parsed.text(&COMMAND_CONFIG));
+    let old = parsed.text(&CONFIG);
+    let path = parsed.text(&COMMAND_CONFIG);
     if old.is_some() && path.is_some() {
         let message = "--config and --command-config cannot be specified together.";
         return Err(JavaException::illegal_argument(message));
@@ -207,7 +208,8 @@ async fn list_endpoints(
     let endpoint_type = if of_brokers { "broker" } else { "controller" };
     for RegisteredBroker { id, address, rack, fenced } in brokers {
         let state = if fenced { "fenced" } else { "unfenced" };
-        let (id, port) = (id.to_string(), address.port.to_string());
+        let id = id.to_string();
+        let port = address.port.to_string();
         let rack = rack.as_deref().unwrap_or("null");
         output.line(line([&id, &address.host, &port, rack, state, endpoint_type]));
     }

@@ -242,10 +242,12 @@ fn print(tokens: &[DelegationToken], output: &mut Output) {
         "MAXDATE",
     ]);
     for token in tokens {
-        let (secret, renewers) =
-            (STANDARD.encode(&token.secret), format!("[{}]", token.renewers.join(", ")));
+        let secret = STANDARD.encode(&token.secret);
+        let renewers = format!("[{}]", token.renewers.join(", "));
         let [issued, until, latest] = [token.issued, token.until, token.latest].map(date);
-        let (id, owner, requester) = (&*token.id, &*token.owner, &*token.requester);
+        let id = &*token.id;
+        let owner = &*token.owner;
+        let requester = &*token.requester;
         row([id, &secret, owner, requester, &renewers, &issued, &until, &latest]);
     }
 }

@@ -212,7 +212,9 @@ fn print_results(
         Election::Unclean => "UNCLEAN",
     };
     let each = hash_order(each, |(id, _)| partition_hash(id));
-    let (mut elected, mut unneeded, mut refused) = (Vec::new(), Vec::new(), Vec::new());
+    let mut elected = Vec::new();
+    let mut unneeded = Vec::new();
+    let mut refused = Vec::new();
     for (id, done) in each {
         match done {
             Ok(()) => elected.push(id),

@@ -265,7 +265,8 @@ async fn describe(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), JavaException> {
-    let (status, replication) = (parsed.has(&STATUS), parsed.has(&REPLICATION));
+    let status = parsed.has(&STATUS);
+    let replication = parsed.has(&REPLICATION);
     let human = parsed.has(&HUMAN_READABLE);
     match (status, replication) {
         (true, true) => Err(JavaException::terse(

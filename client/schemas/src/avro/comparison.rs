@@ -116,7 +116,8 @@ impl<'a> Comparison<'a> {
     }
 
     fn named(&mut self, reader: Id, writer: Id) -> Result<bool, Invalid> {
-        let (new, old) = (&self.reader[reader], &self.writer[writer]);
+        let new = &self.reader[reader];
+        let old = &self.writer[writer];
         self.steps.take(new.aliases.len())?;
         let has_name = new.name.short() == old.name.short() || new.aliases.contains(&old.name);
         match self.verdicts.get(&(reader, writer)) {

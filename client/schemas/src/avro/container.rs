@@ -73,7 +73,8 @@ impl<'a> File<'a> {
 
     /// Returns the number of objects in all blocks, and their bytes.
     fn blocks(&mut self, codec: &[u8]) -> Result<(u64, Vec<u8>), String> {
-        let (mut count, mut unpacked) = (0_u64, Vec::new());
+        let mut count = 0_u64;
+        let mut unpacked = Vec::new();
         for _ in 0..=BLOCKS_MAX {
             if self.0.is_empty() {
                 return Ok((count, unpacked));

@@ -212,7 +212,8 @@ impl Encoding<'_> {
         }
         let wrapped = self.unwrap_branch(branches, value);
         let is_branch_clear = wrapped.is_some() || attempts.len() == 1;
-        let (start, mut last) = (self.out.len(), None);
+        let start = self.out.len();
+        let mut last = None;
         for (index, value) in attempts.into_iter().chain(wrapped) {
             self.write_count(index);
             match self.value(&branches[index], value, depth + 1) {

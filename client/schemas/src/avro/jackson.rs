@@ -21,7 +21,8 @@ pub(super) fn read(text: &str) -> Result<Value, Invalid> {
 /// Replaces comments with spaces, so that errors keep their lines and columns.
 fn without_comments(text: &str) -> Vec<u8> {
     let mut bytes = text.as_bytes().to_vec();
-    let (mut at, mut is_quoted) = (0, false);
+    let mut at = 0;
+    let mut is_quoted = false;
     while at < bytes.len() {
         let length = match (&bytes[at..], is_quoted) {
             ([b'\\', ..], true) => 2,

@@ -162,7 +162,8 @@ fn decimal(json: &Value, precision_max: u64) -> Option<Logical> {
 }
 
 fn instant(count: i64, unit: i64) -> Option<Timestamp> {
-    let (nanoseconds, second) = (i128::from(count) * i128::from(unit), i128::from(SECOND));
+    let nanoseconds = i128::from(count) * i128::from(unit);
+    let second = i128::from(SECOND);
     Timestamp::new((nanoseconds / second).try_into().ok()?, (nanoseconds % second) as i32).ok()
 }
 

@@ -104,7 +104,8 @@ impl Parser {
     }
 
     fn union(&mut self, json: &[Value], namespace: &str) -> Result<Kind, Invalid> {
-        let (mut branches, mut labels) = (Vec::new(), BTreeSet::new());
+        let mut branches = Vec::new();
+        let mut labels = BTreeSet::new();
         for json in json {
             let branch = self.any(json, namespace)?;
             let label = match &branch.kind {

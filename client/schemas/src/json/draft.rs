@@ -36,7 +36,8 @@ const METASCHEMA_URLS: [(Draft, &str); 5] = [
 
 /// The compiled metaschemas, in the order of the drafts.
 static METASCHEMAS: LazyLock<(Schemas, [SchemaIndex; 5])> = LazyLock::new(|| {
-    let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
+    let mut compiler = Compiler::new();
+    let mut schemas = Schemas::new();
     let indexes = METASCHEMA_URLS.map(|(draft, url)| {
         let scheme = if draft.is_modern() { "https" } else { "http" };
         compiler

@@ -33,7 +33,8 @@ impl Graph {
     pub(super) fn read(resources: &Resources<'_>, is_stored: bool) -> Result<Self, Invalid> {
         let mut reader = Reader { resources, is_stored, places: Vec::new(), ids: HashMap::new() };
         reader.id_of(resources.root());
-        let (mut nodes, mut weight) = (Vec::new(), 0);
+        let mut nodes = Vec::new();
+        let mut weight = 0;
         while let Some(&place) = reader.places.get(nodes.len()) {
             if reader.places.len() > NODES_MAX || weight > WEIGHT_MAX {
                 return Err(Invalid::TooLarge(format!(

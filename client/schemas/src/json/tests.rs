@@ -103,7 +103,8 @@ fn references_resolve_by_name_id_pointer_and_anchor() {
 
 #[test]
 fn each_change_has_its_kind_and_its_path() {
-    let (text, whole) = (json!({"type": "string"}), json!({"type": "integer"}));
+    let text = json!({"type": "string"});
+    let whole = json!({"type": "integer"});
     let closed =
         |properties: Value| json!({"properties": properties, "additionalProperties": false});
     for (writer, reader, expected) in [
@@ -156,7 +157,8 @@ fn each_change_has_its_kind_and_its_path() {
 #[test]
 fn only_the_lenient_policy_lets_optional_properties_come_and_go() {
     let object = |properties: Value, is_open: bool| json!({"properties": properties, "additionalProperties": is_open});
-    let (none, one) = (|| json!({}), || json!({"a": {"type": "string"}}));
+    let none = || json!({});
+    let one = || json!({"a": {"type": "string"}});
     for (writer, reader, expected) in [
         (
             object(none(), true),
@@ -346,7 +348,8 @@ fn only_a_stored_schema_may_have_a_cycle_that_consumes_no_value() {
 
 #[test]
 fn branches_whose_numbers_have_the_same_bits_are_distinct() {
-    let (large, negative) = (json!({"const": u64::MAX}), json!({"const": -1}));
+    let large = json!({"const": u64::MAX});
+    let negative = json!({"const": -1});
     let writer = json!({"anyOf": [large, negative]});
     assert_ne!(reasons(&json!({"anyOf": [large]}), &writer, Policy::Strict), "");
 }

@@ -68,7 +68,8 @@ fn replace_numbers<'a>(text: &'a str, mut replace: impl FnMut(&'a str) -> String
 
 /// Returns the bytes that are not in a string, with their positions.
 fn outside_strings(text: &[u8]) -> impl Iterator<Item = (usize, u8)> {
-    let (mut is_in_string, mut is_escaped) = (false, false);
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     text.iter().copied().enumerate().filter(move |&(_, byte)| {
         if byte == b'"' && !is_escaped {
             is_in_string = !is_in_string;

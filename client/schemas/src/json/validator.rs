@@ -44,7 +44,8 @@ impl Validator {
             ));
         }
         let patterns = compile_patterns(graph)?;
-        let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
+        let mut compiler = Compiler::new();
+        let mut schemas = Schemas::new();
         // The default loader reads files. This one knows no scheme.
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
         compiler.set_default_draft(boon::Draft::V2020_12);

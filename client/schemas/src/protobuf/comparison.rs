@@ -34,7 +34,8 @@ pub(super) fn compare(
     comparison.match_messages(reader, reader.package_name(), writer.messages());
     let mut next = 0;
     while let Some(Pair { reader, writer, .. }) = comparison.pairs.get(next) {
-        let (reader, writer) = (reader.clone(), writer.clone());
+        let reader = reader.clone();
+        let writer = writer.clone();
         steps.take(
             2 + reader.fields().len() + writer.fields().len() + writer.child_messages().len(),
         )?;

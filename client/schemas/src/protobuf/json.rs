@@ -80,7 +80,8 @@ impl Converter {
     }
 
     fn any(&mut self, any: &DynamicMessage, depth: usize) -> Result<Json, String> {
-        let (url, bytes) = (any.get_field_by_number(1), any.get_field_by_number(2));
+        let url = any.get_field_by_number(1);
+        let bytes = any.get_field_by_number(2);
         let url = url.as_deref().and_then(Value::as_str).unwrap_or_default();
         let bytes = bytes.as_deref().and_then(Value::as_bytes).cloned().unwrap_or_default();
         let name = url.rsplit('/').next().unwrap_or_default();

@@ -32,7 +32,8 @@ impl Size {
 
     /// Counts the tokens of a source text, and limits its nesting.
     pub(super) fn add_text(&mut self, text: &str) -> Result<(), Invalid> {
-        let (mut depth, mut dots) = (0_usize, 0);
+        let mut depth = 0_usize;
+        let mut dots = 0;
         let mut rest = text.trim_ascii_start().as_bytes();
         while !rest.is_empty() {
             let (token, after) = rest.split_at(token_length(rest));

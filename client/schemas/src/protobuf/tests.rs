@@ -132,7 +132,8 @@ fn a_text_in_the_stored_layout_is_kept() {
 fn every_form_gives_the_same_schema_again() {
     for text in [ORDER, LEGACY] {
         let schema = parse(text);
-        let (stored, normalized) = (schema.text(Form::Stored), schema.text(Form::Normalized));
+        let stored = schema.text(Form::Stored);
+        let normalized = schema.text(Form::Normalized);
         assert_eq!(parse(&stored).text(Form::Stored), stored);
         assert_eq!(parse(&schema.text(Form::Serialized)).text(Form::Stored), stored);
         assert_eq!(parse(&normalized).text(Form::Normalized), normalized);
@@ -465,7 +466,9 @@ fn deep_and_long_custom_options_are_refused() {
         let value = (0..depth).fold(delimited(2, &vec![1; count]), |it, _| delimited(1, &it));
         BASE64_STANDARD.encode([plain.clone(), delimited(8, &delimited(5000, &value))].concat())
     };
-    let (open, ones, close) = ("n {".repeat(38), "1,".repeat(50_000), "}".repeat(38));
+    let open = "n {".repeat(38);
+    let ones = "1,".repeat(50_000);
+    let close = "}".repeat(38);
     let text =
         format!("{header} option (n){} = {{ {open} v: [{ones}1] {close} }};", ".n".repeat(30));
     parse(&compiled(30, 100));

@@ -14,7 +14,8 @@ pub(super) fn assign(
     for (topic, count) in counts {
         let takers: Vec<&&Member> = members.iter().filter(|member| member.wants(topic)).collect();
         let Ok(taker_count @ 1..) = i32::try_from(takers.len()) else { continue };
-        let (each, extra) = (count / taker_count, count % taker_count);
+        let each = count / taker_count;
+        let extra = count % taker_count;
         let mut rest = partitions(topic, *count);
         for (member, place) in takers.into_iter().zip(0..) {
             let share = usize::try_from(each + i32::from(place < extra)).unwrap_or(0);

@@ -78,7 +78,8 @@ impl Sender {
             options if options.idempotent => IdState::Unknown { before: None },
             _ => IdState::Anonymous,
         };
-        let (peers, events) = (BTreeMap::new(), FuturesUnordered::new());
+        let peers = BTreeMap::new();
+        let events = FuturesUnordered::new();
         Self { shared, peers, id_state, refreshing: false, adding_partitions: false, events }
     }
 

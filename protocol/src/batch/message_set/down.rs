@@ -95,7 +95,8 @@ impl Conversion<'_> {
         let records = self.budget.open(batch)?;
         let is_wrapped = header.compression() != Compression::None;
         let mut inner = Vec::new();
-        let (mut first, mut last) = (None, None::<Message<'static>>);
+        let mut first = None;
+        let mut last = None::<Message<'static>>;
         let mut is_complete = true;
         for record in records.with_headers_max(0) {
             let Record { offset, timestamp, key, value, .. } = record?;
@@ -114,7 +115,8 @@ impl Conversion<'_> {
             };
             let is_relative = is_wrapped && self.format == Format::V1;
             let offset = offset.get() - if is_relative { base } else { 0 };
-            let (key, value) = (key.as_deref(), value.as_deref());
+            let key = key.as_deref();
+            let value = value.as_deref();
             let message = Message { offset, timestamp, key, value, ..outer };
             let size = message.size_in_bytes();
             let fits =

@@ -110,7 +110,8 @@ impl<'a> Message<'a> {
                 attributes & LOG_APPEND_TIME_BIT != 0,
             ),
         };
-        let (key, value) = (take_nullable(&mut body)?, take_nullable(&mut body)?);
+        let key = take_nullable(&mut body)?;
+        let value = take_nullable(&mut body)?;
         if !body.is_empty() {
             return Err(INVALID_LENGTH);
         }

@@ -27,7 +27,8 @@ pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Reject
         let excess = Format::of_first(&rest).map_or(0, |_| rest.len());
         return Ok(fetched.slice(..fetched.len() - excess));
     }
-    let (mut out, mut unpacked_len) = (Vec::new(), 0);
+    let mut out = Vec::new();
+    let mut unpacked_len = 0;
     let mut rest: &[u8] = fetched;
     while begins_with_whole_message(rest) && unpacked_len < UNPACKED_LEN_MAX {
         match take(&mut rest).and_then(|message| convert(&message, from, &mut out)) {

@@ -40,8 +40,12 @@ fn offsets(mut set: &[u8]) -> Vec<i64> {
 }
 
 fn wrapper(compression: Compression, value: &[u8]) -> Bytes {
-    let (timestamp_type, timestamp) = (TimestampType::CreateTime, TimestampMs(0));
-    let (format, key, value, mut out) = (Format::V1, None, Some(value), Vec::new());
+    let timestamp_type = TimestampType::CreateTime;
+    let timestamp = TimestampMs(0);
+    let format = Format::V1;
+    let key = None;
+    let value = Some(value);
+    let mut out = Vec::new();
     Message { offset: 0, format, compression, timestamp_type, timestamp, key, value }
         .write(&mut out);
     out.into()

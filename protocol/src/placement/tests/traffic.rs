@@ -103,7 +103,8 @@ proptest! {
         topics in prop::collection::vec(prop::collection::vec(MB..100 * MB, 6..24), 4..10), factor in 1..4usize,
         rates in any_rates(), noise in prop::collection::vec(90..=110u64, 1..50),
     ) {
-        let (grown, cold) = (brokers("----"), created(&brokers("---"), factor, &topics));
+        let grown = brokers("----");
+        let cold = created(&brokers("---"), factor, &topics);
         let hot = with_traffic(cold.clone(), &rates);
         let planner = balanced(grown.clone(), hot.clone());
         assert_bytes_within_a_tenth(&planner);

@@ -120,7 +120,8 @@ impl Content {
         let mut at = at as usize;
         self.len = self.len.max(at + bytes.len());
         while !bytes.is_empty() {
-            let (page, start) = (at / PAGE, at % PAGE);
+            let page = at / PAGE;
+            let start = at % PAGE;
             let (part, rest) = bytes.split_at(bytes.len().min(PAGE - start));
             self.now.page(page)[start..start + part.len()].copy_from_slice(part);
             self.touched(page);
@@ -134,7 +135,8 @@ impl Content {
         let start = (start as usize).min(end);
         for page in self.now.numbers(start, end) {
             let at = page * PAGE;
-            let (from, to) = (start.max(at) - at, end.min(at + PAGE) - at);
+            let from = start.max(at) - at;
+            let to = end.min(at + PAGE) - at;
             match to - from {
                 PAGE => drop(self.now.0.remove(&page)),
                 _ => self.now.page(page)[from..to].fill(0),
@@ -242,7 +244,8 @@ impl Pages {
     fn read(&self, into: &mut [u8], at: usize) {
         let mut done = 0;
         while done < into.len() {
-            let (number, start) = ((at + done) / PAGE, (at + done) % PAGE);
+            let number = (at + done) / PAGE;
+            let start = (at + done) % PAGE;
             let part = (into.len() - done).min(PAGE - start);
             let target = &mut into[done..done + part];
             match self.0.get(&number) {

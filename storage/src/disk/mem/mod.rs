@@ -149,7 +149,9 @@ impl MemDisk {
     /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of [`MemDisk::this_life`] become invalid.
     pub fn replace(&self) {
         let mut world = self.world();
-        let (life, evictions, now) = (world.life + 1, world.evictions + 1, world.now);
+        let life = world.life + 1;
+        let evictions = world.evictions + 1;
+        let now = world.now;
         let volumes = std::mem::take(&mut world.volumes);
         *world = World { life, evictions, now, volumes, ..World::default() };
     }
@@ -361,7 +363,8 @@ impl Disk for MemDisk {
 
     fn open_dir(&self, dir: &Path) -> io::Result<DirSync> {
         self.powered()?.check_descriptors()?;
-        let (disk, dir) = (self.clone(), dir.to_owned());
+        let disk = self.clone();
+        let dir = dir.to_owned();
         Ok(Box::new(move || {
             let mut world = disk.powered()?;
             let volume = world.volume_of(&dir);

@@ -272,7 +272,8 @@ fn copy(folder: &Folder) -> Copied {
     let copied = |node: &Node| match node {
         Node::File(inode) => {
             let Inode { content, warm_since, volume, .. } = &*lock(inode);
-            let (warm_since, volume) = (*warm_since, *volume);
+            let warm_since = *warm_since;
+            let volume = *volume;
             let inode = Inode { content: content.copy(), warm_since, locked_in: None, volume };
             Node::File(Arc::new(Mutex::new(inode)))
         }

@@ -21,7 +21,8 @@ struct Moment {
 
 impl Moment {
     fn of(machine: &Machine) -> Self {
-        let (root, mut files) = (Path::new("data"), Files::new());
+        let root = Path::new("data");
+        let mut files = Files::new();
         let names = (0..LOGS).map(|at| partition(at).to_string()).chain([DIR_NAME.into()]);
         for dir in names.map(|name| root.join(name)).chain([root.into()]) {
             for entry in machine.disk.list(&dir).into_iter().flatten().filter(|it| !it.is_dir) {
@@ -126,7 +127,8 @@ fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
         let alone = disk_with(rest().chain(later.only(|path| path.ends_with("meta.properties"))));
         let alone = start_on(&mut machine, alone, &case("no journal"));
         let restored = earlier.only(|path| is_id(path) || is_journal(path));
-        let (disk, what) = (disk_with(rest().chain(restored)), case("an earlier journal"));
+        let disk = disk_with(rest().chain(restored));
+        let what = case("an earlier journal");
         for (at, found) in start_on(&mut machine, disk, &what).iter().enumerate() {
             let is_kept = |(offset, time)| found.get(offset) == Some(time);
             assert!(alone[at].iter().all(is_kept), "{what}: log {at} has lost a record");

@@ -36,7 +36,8 @@ fn write(machine: &mut Machine, process: &mut Process, at: usize, bytes: u64) {
 #[test]
 fn no_record_stays_for_a_minute_whatever_follows_it() {
     for (burst, period) in [1, 3, 8].into_iter().flat_map(|it| [1, 7, 50, 999].map(|to| (it, to))) {
-        let (mut machine, case) = (Machine::new(1), format!("{burst} records, period {period}"));
+        let mut machine = Machine::new(1);
+        let case = format!("{burst} records, period {period}");
         let mut process = machine.restart("new");
         (0..burst).for_each(|at| write(&mut machine, &mut process, at % LOGS, 1500));
         assert!(has_value_of(&machine, 1000), "{case}");

@@ -102,7 +102,8 @@ impl Machine {
     }
 
     fn start(&mut self) -> Result<Process> {
-        let (cluster_id, fresh_directory_id) = (ClusterId::new("c"), DirectoryId::from_random(7));
+        let cluster_id = ClusterId::new("c");
+        let fresh_directory_id = DirectoryId::from_random(7);
         let owner = Owner { node_id: NodeId(1), cluster_id, fresh_directory_id };
         let dir = LogDir::open(&self.disk.this_life().any(), Path::new("data"), &owner)?;
         let journal = Journal::open(&dir, LIMITS, self.below(u64::MAX))?;
@@ -126,7 +127,8 @@ impl Machine {
     }
 
     fn append(&mut self, process: &mut Process, at: usize, bytes: u64) -> Result {
-        let (log, timestamp) = (&mut process.logs[at], self.below(1 << 28) as i64);
+        let log = &mut process.logs[at];
+        let timestamp = self.below(1 << 28) as i64;
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(
             TimestampMs(timestamp),
@@ -201,7 +203,8 @@ impl Machine {
         let process = self.start().unwrap_or_else(|error| panic!("{case}: {error}"));
         for (at, log) in process.logs.iter().enumerate() {
             assert!(log.suspect_from().is_none(), "{case}: log {at} counts as damaged");
-            let (found, written) = (records(log), &mut self.written[at]);
+            let found = records(log);
+            let written = &mut self.written[at];
             let stale = found.iter().find(|(offset, time)| written.get(offset) != Some(time));
             assert!(stale.is_none(), "{case}: log {at} has the removed record {stale:?}");
             let is_kept = |(offset, time): (&Offset, &i64)| match at {
@@ -238,7 +241,8 @@ fn a_journal_loses_and_resurrects_nothing_if_the_power_fails_at_any_step() {
     let step = if tries_all_cases() { 1 } else { 7 };
     for seed in seeds() {
         for cut in (1..).step_by(step) {
-            let (mut machine, case) = (Machine::new(seed), format!("seed {seed}: cut {cut}"));
+            let mut machine = Machine::new(seed);
+            let case = format!("seed {seed}: cut {cut}");
             machine.disk.cut_power_after(cut);
             if machine.start().and_then(|mut process| machine.run(&mut process, 80)).is_ok() {
                 break;

@@ -88,7 +88,8 @@ impl Peer {
     }
 
     async fn read_all(&self, topic: &str, lines: &[Line]) -> Result<(), Fault> {
-        let (consumer, mut found) = (self.consumer(topic)?, Found::new());
+        let consumer = self.consumer(topic)?;
+        let mut found = Found::new();
         while found.len() < lines.len() {
             note(&tokio::time::timeout(LIMIT, consumer.recv()).await??, &mut found)?;
         }
@@ -104,8 +105,10 @@ impl Peer {
     /// Two members share the partitions. One leaves, and the other reads the remaining records.
     async fn group(&self, topic: &str) -> Result<(), Fault> {
         self.create(topic, 6).await?;
-        let (first, second) = (self.consumer(topic)?, self.consumer(topic)?);
-        let (half, mut found) = (self.lines.len() / 2, Found::new());
+        let first = self.consumer(topic)?;
+        let second = self.consumer(topic)?;
+        let half = self.lines.len() / 2;
+        let mut found = Found::new();
         tokio::time::timeout(LIMIT, async {
             while partitions(&first)?.len() != 3 || partitions(&second)?.len() != 3 {
                 poll(&first, &mut found).await?;

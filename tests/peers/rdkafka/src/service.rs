@@ -22,7 +22,8 @@ pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Res
         .set("heartbeat.interval.ms", "500")
         .create()?;
     consumer.subscribe(&[topic])?;
-    let (mut acked, mut read) = (File::create(dir.join("acked"))?, File::create(dir.join("read"))?);
+    let mut acked = File::create(dir.join("acked"))?;
+    let mut read = File::create(dir.join("read"))?;
     let name = dir.file_name().ok_or("the directory has no name")?.to_string_lossy();
     for number in (0_u64..).take_while(|_| !dir.join("stop").exists()) {
         let value = format!("{name}-{number}");

@@ -118,7 +118,8 @@ async fn main() -> Result<(), Fault> {
     let [bootstrap, path, prefix, names @ ..] = arguments.as_slice() else {
         return Err("BOOTSTRAP LINES PREFIX SCENARIO...".into());
     };
-    let (client, lines) = (access::client(bootstrap).await, lines(path)?);
+    let client = access::client(bootstrap).await;
+    let lines = lines(path)?;
     for name in names {
         let outcome = match &client {
             Ok(client) => run(client, &lines, name, &format!("{prefix}{name}")).await,

@@ -170,7 +170,8 @@ impl Network {
     /// Disconnects a host that has lost its power, or connects it again.
     pub(super) fn set_power(&mut self, host: Host, is_on: bool) -> Result<()> {
         let changes = if is_on { self.dead.remove(&host) } else { self.dead.insert(host) };
-        let (does, ip) = (if is_on { "delete" } else { "add" }, host.ip());
+        let does = if is_on { "delete" } else { "add" };
+        let ip = host.ip();
         let rules = format!("ip rule {does} from {ip} blackhole\nip rule {does} to {ip} blackhole");
         if changes { self.shell(&rules) } else { Ok(()) }
     }

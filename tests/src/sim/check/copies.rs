@@ -73,7 +73,8 @@ fn violation(of: &Copied) -> Option<Violation> {
         return None;
     }
     let say = |place: Option<&Place>| place.map_or_else(|| "none".into(), Place::to_string);
-    let (wanted, found) = (say(of.originals.get(at)), say(copies.get(at)));
+    let wanted = say(of.originals.get(at));
+    let found = say(copies.get(at));
     let found = format!("after {at} of {}, {found} was copied instead of {wanted}", of.partition);
     Some(Violation { promise: "each record is copied once, in order", found })
 }

@@ -88,7 +88,8 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
 /// Returns the time of the last event that revealed a deletion of the group. A group is deleted if all sessions expire before any commit.
 /// The next group with the same name then starts at generation 1.
 fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
-    let (mut generations, mut at) = (BTreeMap::new(), Duration::ZERO);
+    let mut generations = BTreeMap::new();
+    let mut at = Duration::ZERO;
     for timed in evidence.events {
         match &timed.event {
             Event::Committed { member, refused } if group.members.contains(member) => {
@@ -117,7 +118,8 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
 
 fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut owners: BTreeMap<(i32, &TopicPartition), u32> = BTreeMap::new();
-    let (mut violations, since) = (Vec::new(), recreated(evidence, group));
+    let mut violations = Vec::new();
+    let since = recreated(evidence, group);
     for timed in evidence.events.iter().filter(|timed| timed.at >= since) {
         let Event::Owns { member, generation, partitions } = &timed.event else { continue };
         if !group.members.contains(member) {
@@ -172,7 +174,8 @@ fn commits_for_others(
     group: &Group,
     commits: &[Commit<'_>],
 ) -> Vec<Violation> {
-    let (mut violations, since) = (Vec::new(), recreated(evidence, group));
+    let mut violations = Vec::new();
+    let since = recreated(evidence, group);
     for commit in commits.iter().filter(|commit| commit.is_accepted) {
         for partition in commit.offsets.keys() {
             let before = evidence.events.iter().take(commit.position);

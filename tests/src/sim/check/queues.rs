@@ -46,7 +46,8 @@ pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32
 impl Ledger {
     /// Notes a delivery. A request from before the confirmation may have been answered before it, too.
     pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
-        let (of, place) = (&record.partition, Place::of(record));
+        let of = &record.partition;
+        let place = Place::of(record);
         let new = Entry {
             delivered_at: Instant::now(),
             decided_at: None,
@@ -112,9 +113,11 @@ impl Ledger {
             .iter()
             .filter_map(|it| header(it, "partition").zip(header(it, "offset")))
             .collect();
-        let (entries, mut decided) = (self.0.lock(), BTreeMap::new());
+        let entries = self.0.lock();
+        let mut decided = BTreeMap::new();
         log.iter().find_map(|record| {
-            let (of, place) = (&record.partition, Place::of(record));
+            let of = &record.partition;
+            let place = Place::of(record);
             let entry = entries.get(&(of.clone(), place));
             let Some((entry, decided_at)) =
                 entry.and_then(|entry| Some((entry, entry.decided_at?)))

@@ -62,14 +62,16 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
 
 /// Checks that every record was read by a member of the group, and only once if the members are careful.
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
-    let (mut seen, mut violations) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut violations = Vec::new();
     for timed in evidence.events {
         if let Event::Read { reader, partition, offset, mark } = &timed.event
             && group.members.contains(reader)
             && !seen.insert((partition, *offset, *mark))
             && group.conduct == Conduct::Careful
         {
-            let (name, at) = (group.name, timed.at.as_secs_f64());
+            let name = group.name;
+            let at = timed.at.as_secs_f64();
             let found = format!("at {at:.3} s group {name} read {partition}@{offset} again");
             violations.push(Violation { promise: "a careful group reads no record twice", found });
         }

@@ -51,7 +51,8 @@ impl Case {
     }
 
     fn acknowledged(self, writer: u32, number: u32, offset: i64) -> Self {
-        let (partition, offset) = (partition("events"), Some(Offset(offset)));
+        let partition = partition("events");
+        let offset = Some(Offset(offset));
         self.then(Event::Acknowledged { mark: mark(writer, number), partition, offset })
     }
 
@@ -219,8 +220,10 @@ fn missing_duplicate_and_reordered_copies_are_reported() {
 #[test]
 fn a_read_committed_reader_must_see_only_committed_copies() {
     let sees = |offset, number| {
-        let (partition, offset) = (partition("copies"), Offset(offset));
-        let (reader, mark) = (READER_OF_COPIES, Some(mark(ONCE, number)));
+        let partition = partition("copies");
+        let offset = Offset(offset);
+        let reader = READER_OF_COPIES;
+        let mark = Some(mark(ONCE, number));
         good().all_read().then(Event::Read { reader, partition, offset, mark }).broken()
     };
     assert_eq!(sees(2, 1), [""; 0]);

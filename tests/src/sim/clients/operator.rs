@@ -110,7 +110,8 @@ pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));
     loop {
         sleep(UNLED).await;
-        let (image, mut lost) = (world.metadata.image(), world.durability.at_risk());
+        let image = world.metadata.image();
+        let mut lost = world.durability.at_risk();
         lost.retain(|of| {
             let partition = image.partition(&of.topic, of.partition);
             partition.is_some_and(|one| one.isr.is_empty() && one.eligible.is_empty())

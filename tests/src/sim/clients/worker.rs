@@ -63,7 +63,8 @@ pub(in crate::sim) async fn work(
         let mut consumer =
             ShareConsumer::new(&world.cluster(id * 1_000 + life), options, vec![topic(EVENTS)]);
         let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Place>::new()));
-        let (places, confirmations) = (Arc::clone(&held), ledger.clone());
+        let places = Arc::clone(&held);
+        let confirmations = ledger.clone();
         consumer.listen(move |Outcome { partition, acknowledge_types, result }| {
             for (offsets, acknowledge_type) in acknowledge_types.iter().filter(|_| result.is_ok()) {
                 for place in offsets

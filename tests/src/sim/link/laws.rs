@@ -87,7 +87,8 @@ impl Commits {
 /// Returns whether a record that was sent before this cluster's last loss is still unacknowledged. A consumer may have read it, and may
 /// commit its offset before the producer has sent it again.
 fn awaits_retries(world: &World) -> bool {
-    let (mut in_flight, mut at_loss) = (BTreeSet::new(), BTreeSet::new());
+    let mut in_flight = BTreeSet::new();
+    let mut at_loss = BTreeSet::new();
     for timed in world.history.events() {
         match timed.event {
             Event::Sent(mark) => in_flight.extend([mark]),
@@ -118,7 +119,8 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
 /// Waits until consumers find the source's records at the same offsets here, and returns those of `events`. Reports a violation on
 /// timeout. The copy of the journal may have stopped instead, but only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
-    let (Pair { source, here, .. }, limit) = (pair, Instant::now() + TIMEOUT);
+    let Pair { source, here, .. } = pair;
+    let limit = Instant::now() + TIMEOUT;
     let journal = || partitions_of(JOURNAL, JOURNAL_PARTITIONS);
     loop {
         let stopped = pair.linked(JOURNAL).and_then(|topic| topic.stopped);

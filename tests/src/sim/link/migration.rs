@@ -60,7 +60,8 @@ pub(super) fn promises() -> BTreeMap<u32, Promise> {
 /// Returns the groups. Each has members in both clusters.
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
     let all = [(GROUP, MEMBER_IDS, plan.members), (SUBSCRIBERS, SUBSCRIBER_IDS, plan.subscribers)];
-    let (generations, conduct) = (Generations::PerCluster, plan.conduct);
+    let generations = Generations::PerCluster;
+    let conduct = plan.conduct;
     let used = all.into_iter().filter(|(.., count)| *count > 0);
     used.map(|(name, ids, _)| Group { name, members: ids.to_vec(), generations, conduct }).collect()
 }
@@ -118,10 +119,12 @@ impl Migration {
 
     /// Moves the clients, and checks the result once the faults have ended (`calm`). Returns the logs here, and the counts of the changes.
     pub(super) async fn run(mut self, calm: &Notify) -> (Found, FaultCounts) {
-        let (here, until) = (self.pair.here.clone(), Instant::now() + self.plan.length);
+        let here = self.pair.here.clone();
+        let until = Instant::now() + self.plan.length;
         // Dropping a set ends its tasks.
-        let (mut on_call, mut writers, mut members) =
-            (JoinSet::new(), JoinSet::new(), JoinSet::new());
+        let mut on_call = JoinSet::new();
+        let mut writers = JoinSet::new();
+        let mut members = JoinSet::new();
         on_call.spawn(elect_uncleanly(self.pair.source.clone()));
         on_call.spawn(elect_uncleanly(here.clone()));
         writers.spawn(write(self.pair.source.clone(), writer(JOURNAL_WRITER, JOURNAL), until));

@@ -64,7 +64,8 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
         let settings = plan.settings.join(" ");
         world.note(Event::Struck(format!("{} is {:?} with {settings}", world.name, plan.shape)));
     }
-    let (mut fault_counts, mut found) = (FaultCounts::new(), Found::default());
+    let mut fault_counts = FaultCounts::new();
+    let mut found = Found::default();
     tokio::select! {
         biased;
         () = pair.source.durability.watch(&pair.source) => {}

@@ -61,7 +61,8 @@ async fn skewed_topic(stage: &mut Stage) -> Result<()> {
         .await?
         .into_iter()
         .try_for_each(|(_, it)| it.map(drop))?;
-    let (producer, mut sent) = (stage.producer(ProducerOptions::default())?, Sent::new());
+    let producer = stage.producer(ProducerOptions::default())?;
+    let mut sent = Sent::new();
     let mut planned_since = Instant::now();
     for number in 1..=4 * BUDGET / RECORD_BYTES {
         let index = if stage.rng.random_bool(0.9) { 0 } else { stage.rng.random_range(1..12) };
@@ -92,8 +93,8 @@ async fn disturb(stage: &mut Stage) -> Result<()> {
     // Two wrong clocks are a majority, even if one of them was corrected a moment ago.
     (1..=3).for_each(|id| _ = stage.node(NodeId(id)).set_clock(0));
     sleep(Duration::from_secs(20)).await;
-    let (id, error) =
-        (NodeId(stage.rng.random_range(1..=3)), stage.rng.random_range(-2..=2) * 86_400_000);
+    let id = NodeId(stage.rng.random_range(1..=3));
+    let error = stage.rng.random_range(-2..=2) * 86_400_000;
     stage.note(format!("node {id} restarts, and its clock is wrong by {error} ms"));
     stage.node(id).set_clock(error);
     match stage.rng.random() {
@@ -116,7 +117,8 @@ async fn pressure(stage: &mut Stage, victims: &[i32], promise: Duration) -> Resu
     for disk in victims.iter().map(|id| stage.world.disk(NodeId(*id))) {
         disk.set_capacity(Some(disk.bytes() + ROOM as u64));
     }
-    let (producer, mut sent) = (stage.producer(ProducerOptions::default())?, Sent::new());
+    let producer = stage.producer(ProducerOptions::default())?;
+    let mut sent = Sent::new();
     let is_short = promise < TIMEOUT;
     for number in 0..ROOM / RECORD_BYTES * if is_short { 10 } else { 1 } {
         match write(&producer, 0, &mut sent, Duration::from_secs(2)).await {
@@ -140,8 +142,8 @@ async fn pressure(stage: &mut Stage, victims: &[i32], promise: Duration) -> Resu
 }
 
 async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration) -> Result<()> {
-    let (of, at) =
-        (TopicPartition { topic: topic("logs"), partition: PartitionIndex(index) }, Instant::now());
+    let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(index) };
+    let at = Instant::now();
     let record = Record::new(of.topic.clone(), vec![0; RECORD_BYTES]).partition(of.partition);
     let written = timeout(limit, producer.write(record)).await??;
     sent.entry(of).or_default().insert(written.offset.context("no offset")?, at);

@@ -110,7 +110,8 @@ pub(super) fn cases() -> usize {
 
 pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let case = case * STRIDE % cases();
-    let (leads, moment) = (case.is_multiple_of(2), MOMENTS[case / 2 % MOMENTS.len()]);
+    let leads = case.is_multiple_of(2);
+    let moment = MOMENTS[case / 2 % MOMENTS.len()];
     let (file, harm) = damages()[case / 2 / MOMENTS.len()];
     // With a separate controller, the victim can be the only broker that has returned.
     let roles = [Broker, Broker, Broker, Controller];
@@ -272,7 +273,8 @@ async fn restart_victim_first(stage: &mut Stage, moment: Moment) -> Result<()> {
 
 /// Reads the files of the victim's replica and of its log dir.
 fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
-    let (disk, folder) = (stage.world.disk(VICTIM), stage.folder(VICTIM, of)?);
+    let disk = stage.world.disk(VICTIM);
+    let folder = stage.folder(VICTIM, of)?;
     let mut files = Files::new();
     let journal = Some(folder.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
     for dir in folder.ancestors().take(2).chain(journal.as_deref()) {

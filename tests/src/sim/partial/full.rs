@@ -32,8 +32,8 @@ const RECORD_BYTES: usize = 200 << 10;
 const RECORDS: usize = 30;
 
 pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
-    let (remedy, victims) =
-        (REMEDIES[case % REMEDIES.len()], VICTIMS[case / REMEDIES.len() % VICTIMS.len()]);
+    let remedy = REMEDIES[case % REMEDIES.len()];
+    let victims = VICTIMS[case / REMEDIES.len() % VICTIMS.len()];
     stage.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
     let reserve = format!("storage.min.free.bytes={RESERVE}");
     stage.start((remedy, victims, stage.acks), (&[Both; 3], 1), &[&reserve]).await?;

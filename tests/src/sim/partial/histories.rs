@@ -128,7 +128,8 @@ async fn start_inside_batch(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     let way = Way::to_port(&stage.world.host(FIRST), &stage.world.host(SECOND), PORT);
     stage.world.network.trouble(&[way], Trouble::Silence);
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
-    let (producer, record) = (stage.producer(options)?, Record::new(of.topic.clone(), "tail"));
+    let producer = stage.producer(options)?;
+    let record = Record::new(of.topic.clone(), "tail");
     for _ in 0..5 {
         producer.send(record.clone()).await?.await?;
     }

@@ -51,7 +51,8 @@ const METADATA_DIR: &str = "/metadata";
 const CLUSTERS: [&[Role]; 4] = [&[Both; 3], &[Both; 3], &[Both, Both, Both, Broker], &[Both; 5]];
 
 pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
-    let (sickness, is_active) = (ALL[case % ALL.len()], case < ALL.len());
+    let sickness = ALL[case % ALL.len()];
+    let is_active = case < ALL.len();
     let shape =
         (*CLUSTERS.choose(&mut stage.rng).expect("not empty"), stage.rng.random_range(1..3));
     let metadata = format!("metadata.log.dir={METADATA_DIR}");
@@ -118,8 +119,10 @@ async fn assert_serving(stage: &mut Stage, all: &[TopicPartition], limit: Durati
 
 fn strike(stage: &mut Stage, id: NodeId, sickness: Sickness) {
     stage.note(format!("node {id} gets sick"));
-    let (world, broker) = (stage.world.clone(), stage.node(id).broker());
-    let (disk, dir) = (world.disk(id), world.shape.dirs().last().expect("a log dir"));
+    let world = stage.world.clone();
+    let broker = stage.node(id).broker();
+    let disk = world.disk(id);
+    let dir = world.shape.dirs().last().expect("a log dir");
     match sickness {
         Sickness::Deaf(ports) => {
             let others = world.shape.brokers().into_iter().map(|other| world.host(other));

@@ -62,7 +62,8 @@ impl Stage {
 
     /// Creates nodes with these settings on the machines of a world. None runs yet.
     pub(super) fn on(world: World, settings: &[String]) -> Self {
-        let (fleet, rng) = (Fleet::new(&world, settings), SmallRng::seed_from_u64(world.seed));
+        let fleet = Fleet::new(&world, settings);
+        let rng = SmallRng::seed_from_u64(world.seed);
         Self {
             world,
             fleet,
@@ -170,7 +171,8 @@ impl Stage {
         (count, bytes): (usize, usize),
         limit: Duration,
     ) -> Result<()> {
-        let (acks, idempotent) = (self.acks, self.acks == Acks::All);
+        let acks = self.acks;
+        let idempotent = self.acks == Acks::All;
         let options = ProducerOptions {
             acks,
             idempotent,
@@ -209,8 +211,10 @@ impl Stage {
 
     /// Reads a partition up to its last acknowledged record, and checks that none is missing.
     pub(super) async fn read(&self, of: &TopicPartition) -> Result<Values> {
-        let (expected, mut found) = (&self.acknowledged[of], Values::new());
-        let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
+        let expected = &self.acknowledged[of];
+        let mut found = Values::new();
+        let reset = Some(OffsetAt::Start);
+        let isolation = Isolation::ReadCommitted;
         let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
         let mut consumer = Consumer::new(self.world.cluster_without(self.avoided), options);
         consumer.assign([of.clone()]);

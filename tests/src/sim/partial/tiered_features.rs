@@ -264,7 +264,8 @@ impl<'a> Scene<'a> {
         let mut next = Offset::ZERO;
         while next.get() < RECORDS as i64 {
             for delivery in receive(&mut worker).await? {
-                let (offset, count) = (delivery.record.offset, delivery.count);
+                let offset = delivery.record.offset;
+                let count = delivery.count;
                 ensure!((offset, count) == (next, 1), "delivery {count} of {offset}, not {next}");
                 worker.acknowledge(&delivery, AcknowledgeType::Accept);
                 next = next.next();
@@ -277,7 +278,8 @@ impl<'a> Scene<'a> {
         self.write(RECORDS, RECORD_BYTES).await?;
         self.offload_all().await?;
         self.stage.world.bucket.fail(StoreFault::Slow, HOUR);
-        let (cluster, of) = (self.stage.world.cluster(0), &self.of);
+        let cluster = self.stage.world.cluster(0);
+        let of = &self.of;
         let header = cluster.retrying(|| Peek::batch_header(&cluster, of, SEALED)).await?;
         ensure!(header.is_some_and(|it| it.base_offset == SEALED), "a batch seems to be missing");
         let peek = Peek::fetch(&cluster, of, Offset::ZERO, 1).await?;
@@ -343,7 +345,8 @@ impl<'a> Scene<'a> {
     /// Asks the leader to offload two segments, as a replica under pressure does.
     async fn request_offload(&self, epoch: LeaderEpoch) -> Result<()> {
         let leader = self.stage.partition(&self.of).leader.context("no leader")?;
-        let (topic_id, leader_epoch) = (self.id.0, epoch.get());
+        let topic_id = self.id.0;
+        let leader_epoch = epoch.get();
         let start = NewStart { topic_id, partition: 0, leader_epoch, start: SEALED.get() };
         let request = FreeSpace { replica: -1, partitions: vec![start] };
         Box::pin(self.stage.admin().ask(leader, &request, "offload")).await?;
@@ -378,7 +381,8 @@ impl<'a> Scene<'a> {
     async fn worker(&self, settings: &[(&str, &str)]) -> Result<ShareConsumer> {
         let settings = [settings, &[("share.auto.offset.reset", "earliest")]].concat();
         self.configure(Resource::Group(GROUP.into()), &settings).await?;
-        let (cluster, topics) = (self.stage.world.cluster(1), vec![self.of.topic.clone()]);
+        let cluster = self.stage.world.cluster(1);
+        let topics = vec![self.of.topic.clone()];
         Ok(ShareConsumer::new(&cluster, ShareOptions::in_group(GROUP), topics))
     }
 

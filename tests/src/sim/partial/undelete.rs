@@ -126,10 +126,8 @@ async fn undelete(stage: &mut Stage, original: &Original, name: &str) -> Result<
 }
 
 async fn check(stage: &mut Stage, original: &Original, name: &str) -> Result<()> {
-    let (of, image) = (
-        TopicPartition { topic: topic(name), ..original.of.clone() },
-        stage.world.metadata.image(),
-    );
+    let of = TopicPartition { topic: topic(name), ..original.of.clone() };
+    let image = stage.world.metadata.image();
     ensure!(
         image.topic(name).map(|known| known.id) == Some(original.id),
         "the topic has another id"
@@ -212,7 +210,8 @@ async fn spoiled_leader(stage: &mut Stage, original: &Original, is_restored: boo
     stage.write(&original.of, (5, 100), TIMEOUT).await?;
     delete(stage).await?;
     stage.crash_all(Crash::Killed);
-    let (dirs, spoiled) = (Vec::from_iter(stage.world.shape.dirs()), folders(stage, LEADER));
+    let dirs = Vec::from_iter(stage.world.shape.dirs());
+    let spoiled = folders(stage, LEADER);
     let leader = stage.node(LEADER);
     match is_restored {
         true => dirs.iter().for_each(|dir| leader.disk.restore(dir, leader.backup(dir).as_ref())),
@@ -240,7 +239,8 @@ async fn no_copy(stage: &mut Stage, original: &Original) -> Result<()> {
     stage.start_stopped().await?;
     stage.admin().undelete_topic(original.id, "logs").await?;
     sleep(TIMEOUT).await;
-    let (of, partition) = (&original.of, stage.partition(&original.of));
+    let of = &original.of;
+    let partition = stage.partition(&original.of);
     ensure!(
         partition.leader.is_none() && partition.isr.is_empty(),
         "an empty replica leads: {partition:?}"

@@ -55,7 +55,8 @@ impl Control {
 
     /// Lets the controller decide on a request, and returns the reply.
     pub(super) fn call<R: TypedRequest>(&mut self, request: R) -> R::Reply {
-        let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Effects::new());
+        let now = Now { instant: self.now, wall: TimestampMs(0) };
+        let mut out = Effects::new();
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
         let (records, mut answers) = out.into_parts();
         records.iter().for_each(|record| self.controller.apply(record));

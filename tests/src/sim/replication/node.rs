@@ -111,7 +111,8 @@ impl Node {
                 }
                 (Action::Lead { leadership, .. }, Some(replica)) => {
                     replica.become_leader(leadership.clone(), now);
-                    let (epoch, partition_epoch) = (leadership.epoch, leadership.partition_epoch);
+                    let epoch = leadership.epoch;
+                    let partition_epoch = leadership.partition_epoch;
                     self.role = Role::Leader { epoch, partition_epoch };
                 }
                 _ => {}

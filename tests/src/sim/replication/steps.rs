@@ -142,7 +142,9 @@ impl World {
     /// Sends a heartbeat, and registers again if the operator has removed the broker.
     pub(super) fn beat(&mut self, id: NodeId) -> Option<String> {
         let Process { serial, broker_epoch: epoch, .. } = *self.node(id).process.as_ref()?;
-        let (want_fence, want_shut_down, read_only) = (false, false, false);
+        let want_fence = false;
+        let want_shut_down = false;
+        let read_only = false;
         let beat = Heartbeat {
             id,
             epoch,
@@ -178,7 +180,8 @@ impl World {
 
     /// Gives a broker a newer image, but not always the newest.
     fn learn(&mut self, id: NodeId) -> Option<String> {
-        let (node, images) = (self.nodes.get_mut(&id)?, &self.control.images);
+        let node = self.nodes.get_mut(&id)?;
+        let images = &self.control.images;
         let process = node.process.as_mut().filter(|one| one.image + 1 < images.len())?;
         process.image = self.rng.random_range(process.image + 1..images.len());
         let image = &images[process.image];
@@ -190,7 +193,8 @@ impl World {
         let number = i64::try_from(self.next_serial()).ok()?;
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(TimestampMs(number), None, None, &[]);
-        let (batch, origin) = (batch.build(Offset::ZERO).ok()?, Origin::Client { verified: false });
+        let batch = batch.build(Offset::ZERO).ok()?;
+        let origin = Origin::Client { verified: false };
         let appended = self.node(id).serving()?.1.append(vec![batch], TimestampMs(0), origin);
         Some(format!("broker {id} at {}", appended.ok()?.last_offset))
     }
@@ -204,7 +208,8 @@ impl World {
     fn fetch(&mut self, id: NodeId) -> Option<String> {
         let number = self.next_serial();
         let (process, replica) = self.node(id).serving().filter(|(one, _)| one.fetch.is_none())?;
-        let (leader, wanted) = (replica.following()?.leader, replica.wants(FETCH_BYTES)?);
+        let leader = replica.following()?.leader;
+        let wanted = replica.wants(FETCH_BYTES)?;
         process.fetch = Some(number);
         let fetch = Content::Fetch { leader, broker_epoch: process.broker_epoch, wanted };
         self.send((id, number), fetch);
@@ -298,12 +303,14 @@ impl World {
         follower: (NodeId, i64),
         wanted: PartitionRequest,
     ) -> Option<Content> {
-        let (now, (id, broker_epoch)) = (self.control.now(), follower);
+        let now = self.control.now();
+        let (id, broker_epoch) = follower;
         let (_, replica) = self.node(leader).serving()?;
         replica.update_follower(id, broker_epoch, &wanted, now).ok()?;
         let reader = Reader::Replica { id, broker_epoch };
         let fetch = Fetch { wanted, at_least_one: true, reader, followers_serve: false };
-        let (fetched, epoch) = (replica.fetch(&fetch).ok()?, wanted.leader_epoch);
+        let fetched = replica.fetch(&fetch).ok()?;
+        let epoch = wanted.leader_epoch;
         if let Some((theirs, end)) = fetched.diverging {
             return Some(Content::Diverging { epoch, cut: Truncation::Diverging(theirs, end) });
         }

@@ -25,7 +25,8 @@ async fn assert_disabled(client: &TestClient) {
 #[tokio::test]
 async fn share_groups_are_not_enabled_over_a_state_topic_that_would_lose_records() {
     let broker = Sapwood::start_with(prepare).expect("a broker");
-    let (client, address) = (TestClient::to(broker.address()), broker.address().to_string());
+    let client = TestClient::to(broker.address());
+    let address = broker.address().to_string();
     change(&client, [0, 0], UpgradeType::SafeDowngrade).await.expect("a downgrade");
     let topic = client.create(NewTopic::new(TopicName::SHARE_GROUP_STATE)).await.expect("a topic");
     let refusal = change(&client, [2, 1], UpgradeType::Upgrade).await.expect_err("a foreign topic");
@@ -38,7 +39,8 @@ async fn share_groups_are_not_enabled_over_a_state_topic_that_would_lose_records
 #[tokio::test]
 async fn a_downgrade_keeps_the_progress_of_groups_and_never_ends_dead_letters() {
     let broker = Sapwood::start_with(prepare).expect("a broker");
-    let (client, address) = (TestClient::to(broker.address()), broker.address());
+    let client = TestClient::to(broker.address());
+    let address = broker.address();
     let jobs = client.create(NewTopic::new("jobs").partitions(1)).await.expect("a topic");
     set(&client, WORKERS, EARLIEST).await;
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "dlq.jobs")).await;

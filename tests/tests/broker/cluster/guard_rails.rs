@@ -106,8 +106,8 @@ fn doctor_warns_of_a_broker_with_far_too_many_partitions() {
     }
     assert!(!doctor(&at).iter().any(|row| row.starts_with("partitions of")));
     run_sapwood(&at, "topic create last -p 1 --timeout 5m").expect("a topic");
-    let (rows, warning) =
-        (doctor(&at), format!("partitions of broker 1 | warning | {}", tolerated + 1));
+    let rows = doctor(&at);
+    let warning = format!("partitions of broker 1 | warning | {}", tolerated + 1);
     assert!(rows.iter().any(|row| row.starts_with(&warning)), "{rows:#?}");
 }
 
@@ -303,7 +303,8 @@ async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replica
 fn a_watch_outlives_its_bootstrap_broker() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     await_all_brokers(&cluster);
-    let (dir, first) = (tempfile::tempdir().expect("a directory"), cluster.brokers[0].address());
+    let dir = tempfile::tempdir().expect("a directory");
+    let first = cluster.brokers[0].address();
     let mut command = sapwood_command().expect("the binary");
     command.args(["cluster", "health", "--watch", "-b", &first.to_string()]);
     let watch = Child::start("health", &mut command, &dir.path().join("out")).expect("it starts");

@@ -75,8 +75,10 @@ async fn has_event(client: &TestClient, text: &str) -> bool {
 
 #[tokio::test]
 async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_the_link_ends() {
-    let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     write(&source, &topic, 10).await;
     source.create(NewTopic::new("__zookeeper").partitions(1)).await.expect("an internal topic");
@@ -88,7 +90,8 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
     let theirs = source.cluster().refresh(TopicSelection::All).await.expect("metadata");
     let ours = here.cluster().refresh(TopicSelection::All).await.expect("metadata");
     assert!(ours.topics.keys().eq([&topic]), "internal topics are not copied");
-    let (theirs, ours) = (&theirs.topics[&topic], &ours.topics[&topic]);
+    let theirs = &theirs.topics[&topic];
+    let ours = &ours.topics[&topic];
     assert_eq!(ours.id, theirs.id);
     assert!(ours.partitions[0].leader_epoch > theirs.partitions[0].leader_epoch);
 
@@ -113,8 +116,10 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
 #[tokio::test]
 #[ignore = "slow: waits for several rounds of copying offsets"]
 async fn group_offsets_follow_the_source() {
-    let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     write(&source, &topic, 10).await;
     let of = partition(&topic, 0);
@@ -140,7 +145,8 @@ async fn group_offsets_follow_the_source() {
 async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recreated() {
     let mut old = Sapwood::start().expect("a source");
     let mut new = Cluster::start(3).expect("three brokers");
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.brokers[0].address()));
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.brokers[0].address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let replicated = LinkSpec { replication_factor: Some(3), ..spec(&old) };
     here.admin().create_link(replicated).await.expect("the link is created");
@@ -165,8 +171,10 @@ async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recrea
 #[tokio::test]
 #[ignore = "slow: changes the link several times"]
 async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
-    let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let large = || [Record::new(topic.clone(), vec![0_u8; 10_000])];
     for _ in 0..3 {
@@ -202,8 +210,10 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
 #[tokio::test]
 #[ignore = "slow: starts two brokers for one rare case"]
 async fn a_new_producer_is_not_mistaken_for_one_in_a_copied_log() {
-    let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let local = here.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
     write(&here, &local, 1).await;
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
@@ -225,8 +235,10 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
             .set("log.cleaner.backoff.ms", "100")
             .set("log.cleaner.min.cleanable.ratio", "0.01");
     });
-    let (old, mut new) = (old.expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let old = old.expect("a source");
+    let mut new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let compacted = NewTopic::new("orders").partitions(1).config("cleanup.policy", "compact");
     let topic = source.create(compacted.config("segment.ms", "100")).await.expect("a topic");
     let record = |key: &'static str| Record::new(topic.clone(), "value").key(key);
@@ -304,8 +316,10 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
 /// Regression: both commands ignored a transaction for the first quarter of an hour.
 #[tokio::test]
 async fn a_transaction_that_hangs_after_the_loss_of_the_source_is_found_at_once() {
-    let (mut old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
-    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let mut old = Sapwood::start().expect("a source");
+    let new = Sapwood::start().expect("a broker");
+    let source = TestClient::to(old.address());
+    let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let _open =
         source.leave_open("t", Record::new(topic.clone(), "x")).await.expect("a transaction");

@@ -49,7 +49,8 @@ async fn a_thousand_partitions_lose_nothing_while_reassignments_are_cancelled_an
     let topic = create(&client, PARTITIONS as usize, &[1, 2], 1).await;
     let stop = watch::Sender::new(false);
     let writing = tokio::spawn(write_until(stop.subscribe(), client.clone(), topic.clone()));
-    let (mut rng, mut brokers) = (StdRng::seed_from_u64(27), nodes(&[1, 2, 3, 4]));
+    let mut rng = StdRng::seed_from_u64(27);
+    let mut brokers = nodes(&[1, 2, 3, 4]);
     for _ in 0..ROUNDS {
         let mut targets = Vec::new();
         for of in partitions_of(&topic, PARTITIONS) {

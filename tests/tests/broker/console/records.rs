@@ -10,7 +10,8 @@ use super::visitor::{Visitor, assert_fails, between, escape, text};
 
 /// Follows a search through all its pages. Returns the numbers in the values, and the number of pages that were cut short.
 pub(super) fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {
-    let (mut found, mut cut_short) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut cut_short = 0;
     let mut next = Some(format!("/topics/t/records?{query}"));
     while let Some(path) = next {
         let page = visitor.complete(&path);
@@ -95,7 +96,8 @@ async fn hostile_records_are_escaped_and_cut_off() {
     assert!(visitor.complete("/topics/t/records/0/3").len() < 1_100_000);
 
     // This container file has a schema, and 1,001 empty blocks.
-    let (schema, sync) = (b"Obj\x01\x02\x16avro.schema\x0c\"null\"\0", [7; 16]);
+    let schema = b"Obj\x01\x02\x16avro.schema\x0c\"null\"\0";
+    let sync = [7; 16];
     let blocks = [&[0, 0][..], &sync].concat().repeat(1001);
     let file = Record::new(topic.clone(), [&schema[..], &sync, &blocks].concat());
     client.write([file]).await.expect("a record");

@@ -11,7 +11,8 @@ const DIRS: [&str; 4] = ["3.9.1-formatted", "3.9.1-stopped", "4.4.0-formatted", 
 pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir(to).expect("a folder for the copy");
     for entry in fs::read_dir(from).expect("the folder").flatten() {
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        let from = entry.path();
+        let to = to.join(entry.file_name());
         match from.is_dir() {
             true => copy(&from, &to),
             false => drop(fs::copy(from, to).expect("a file is copied")),
@@ -25,7 +26,8 @@ fn log_dirs_of_apache_kafka_are_refused_and_left_unchanged() {
     let fixtures = workspace().join("storage/tests/fixtures");
     for name in DIRS {
         let dir = tempfile::tempdir().expect("a directory");
-        let (kafkas, other) = (dir.path().join("kafka"), dir.path().join("other"));
+        let kafkas = dir.path().join("kafka");
+        let other = dir.path().join("other");
         copy(&fixtures.join("kafka-dirs").join(name), &kafkas);
         copy(&fixtures.join("kafka-4.3.1/plain-0"), &kafkas.join("plain-0"));
         let before = contents(&kafkas);

@@ -104,7 +104,8 @@ async fn a_copy_over_an_earlier_copy_has_the_values_of_the_later_one() {
         let read = TestClient::to(broker.address()).read_all(&topic, 1).await.expect("it is read");
         read.into_values().flatten().filter_map(|record| record.value).collect::<Vec<_>>()
     };
-    let (dir, copy) = (broker.properties().log_dir(), broker.properties().dir().join("copy"));
+    let dir = broker.properties().log_dir();
+    let copy = broker.properties().dir().join("copy");
     let cp =
         || Command::new("cp").arg("-a").arg(dir.join(".")).arg(&copy).status().expect("cp runs");
     write("old", 0..20, 0).await;

@@ -15,7 +15,8 @@ const NEW_NODE: &str = "log.dirs=new\nlisteners=PLAINTEXT://:9092,CONTROLLER://:
 /// Runs command lines that must succeed, and checks a part of their standard output and standard error. `{a}` stands for the
 /// address of the broker, and `{c}` for that of its controller. Standard input has one line.
 fn check(lines: &[(&str, &str, &str)]) {
-    let (broker, dir) = (Sapwood::start().expect("a broker"), TempDir::new().expect("a directory"));
+    let broker = Sapwood::start().expect("a broker");
+    let dir = TempDir::new().expect("a directory");
     assert_eq!(
         output_of(sapwood(&["install-shims", &dir.path().display().to_string()])).2,
         Some(0)

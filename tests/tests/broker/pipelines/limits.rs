@@ -67,7 +67,8 @@ async fn a_topic_shrinks_to_its_budget() {
     let pipeline = Pipeline::start();
     pipeline.run("topic create logs -c retention.topic.bytes=5MB");
     pipeline.write("logs", 100, 100_000).await;
-    let (client, of) = (pipeline.client(), partition(&name("logs"), 0));
+    let client = pipeline.client();
+    let of = partition(&name("logs"), 0);
     wait::until_slowly("the budget", LIMIT, || {
         (pipeline.run("topic consume logs -n 1 -f %o") != "0").then_some(())
     })

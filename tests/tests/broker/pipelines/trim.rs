@@ -17,7 +17,8 @@ async fn filled() -> Pipeline {
 #[tokio::test]
 async fn a_trim_frees_whole_segments_and_says_so_beforehand() {
     let pipeline = filled().await;
-    let (nothing, rest) = ("no disk space; 2.0 MiB of deleted records", "trim logs-0 to 25)");
+    let nothing = "no disk space; 2.0 MiB of deleted records";
+    let rest = "trim logs-0 to 25)";
     for text in [
         pipeline.run("topic trim logs -o 20 --dry-run"),
         pipeline.fail("topic trim logs -o 20"),

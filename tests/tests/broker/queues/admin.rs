@@ -10,8 +10,8 @@ use super::*;
 #[tokio::test]
 async fn a_reset_or_a_deletion_fences_a_window_that_is_still_loaded() {
     let queue = Queue::start(&[]).await;
-    let (admin, start) =
-        (queue.client().admin(), BTreeMap::from([(partition(&name(TOPIC), 0), Offset(2))]));
+    let admin = queue.client().admin();
+    let start = BTreeMap::from([(partition(&name(TOPIC), 0), Offset(2))]);
     queue.write(5);
     let mut ada = queue.join("ada");
     ada.take(5);

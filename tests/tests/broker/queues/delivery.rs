@@ -12,7 +12,8 @@ use super::*;
 async fn members_share_a_partition_and_each_verdict_has_its_effect() {
     let queue = Queue::start(&[]).await;
     queue.write(10);
-    let (mut ada, mut bob) = (queue.join("ada"), queue.join("bob"));
+    let mut ada = queue.join("ada");
+    let mut bob = queue.join("bob");
     assert_eq!((ada.take(4), bob.take(4)), (counted(0..4, 1), counted(4..8, 1)));
     assert_eq!(
         bob.try_decide(3..5, AcknowledgeType::Accept),
@@ -83,7 +84,8 @@ async fn a_group_can_start_at_an_age() {
 async fn one_slow_record_does_not_stall_its_partition() {
     let queue = Queue::start(&[("share.partition.max.record.locks", "100")]).await;
     queue.write(1_000);
-    let (mut slow, mut quick) = (queue.join("slow"), queue.join("quick"));
+    let mut slow = queue.join("slow");
+    let mut quick = queue.join("quick");
     assert_eq!(slow.take_offsets(1), [0]);
     for first in (1..991).step_by(99) {
         assert_eq!(quick.take(500), counted(first..first + 99, 1));
@@ -104,7 +106,8 @@ async fn a_lock_expires_and_a_record_is_given_up_at_the_limit() {
     ])
     .await;
     queue.write(1);
-    let (mut ada, mut bob) = (queue.join("ada"), queue.join("bob"));
+    let mut ada = queue.join("ada");
+    let mut bob = queue.join("bob");
     let asked_at = wait::now();
     assert_eq!((ada.take(1), bob.take(1)), (vec![(0, 1)], vec![(0, 2)]));
     assert!(asked_at.elapsed() >= Duration::from_secs(1));
@@ -121,7 +124,8 @@ async fn a_lock_expires_and_a_record_is_given_up_at_the_limit() {
 async fn a_poison_record_costs_only_itself() {
     let queue = Queue::start(&[]).await;
     queue.write(40);
-    let (mut ada, mut accepted) = (queue.join("ada"), 0);
+    let mut ada = queue.join("ada");
+    let mut accepted = 0;
     while queue.progress().await.1 != Some(0) {
         let offsets = ada.take_offsets(500);
         let acknowledge_type =
@@ -146,7 +150,8 @@ async fn the_last_delivery_of_a_record_is_alone_in_its_response() {
         for index in 1..PARTITIONS {
             write(index).await;
         }
-        let (mut ada, mut last_deliveries) = (queue.join("ada"), 0);
+        let mut ada = queue.join("ada");
+        let mut last_deliveries = 0;
         let mut partitions = Vec::from_iter((0..PARTITIONS).map(|partition_index| {
             AcknowledgePartition { partition_index, acknowledgement_batches: Vec::new() }
         }));
@@ -183,7 +188,8 @@ async fn only_committed_records_are_delivered_if_the_group_wants_that() {
     let open = async |id| {
         queue.client().leave_open(id, Record::new(name(TOPIC), id)).await.expect("a transaction")
     };
-    let (aborted, committed) = (open("aborted").await, open("committed").await);
+    let aborted = open("aborted").await;
+    let committed = open("committed").await;
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.assert_idle();
@@ -216,10 +222,9 @@ async fn every_member_gets_work_and_every_record_is_accepted_once() {
     let mut members = tokio::task::JoinSet::new();
     for member in 0..12 {
         let options = ShareOptions { is_exact: true, ..ShareOptions::in_group(GROUP) };
-        let (mut consumer, sender) = (
-            ShareConsumer::new(&queue.client().cluster(), options, vec![name(TOPIC)]),
-            sender.clone(),
-        );
+        let mut consumer =
+            ShareConsumer::new(&queue.client().cluster(), options, vec![name(TOPIC)]);
+        let sender = sender.clone();
         members.spawn(async move {
             loop {
                 for delivery in consumer.poll(LIMIT).await.expect("records") {
@@ -229,9 +234,10 @@ async fn every_member_gets_work_and_every_record_is_accepted_once() {
             }
         });
     }
-    let (producer, began) =
-        (queue.client().producer(ProducerOptions::default()).expect("a producer"), wait::now());
-    let (mut busy, mut seen) = (BTreeSet::new(), BTreeSet::new());
+    let producer = queue.client().producer(ProducerOptions::default()).expect("a producer");
+    let began = wait::now();
+    let mut busy = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     while busy.len() < 12 {
         assert!(began.elapsed() < LIMIT, "only {busy:?} get records");
         for number in 0..3_000 {

@@ -55,7 +55,8 @@ async fn due_records_overtake_waiting_ones() {
         at(0),
         Record::new(name(TOPIC), "job").header("at", "noon"),
     ]);
-    let (mut ada, mut offsets) = (queue.join("ada"), Vec::new());
+    let mut ada = queue.join("ada");
+    let mut offsets = Vec::new();
     while offsets.len() < 3 {
         offsets.extend(ada.take_offsets(9));
         assert!(!offsets.contains(&1) || wait::wall_ms() >= soon);
@@ -118,7 +119,9 @@ async fn a_stuck_key_blocks_only_itself_and_a_batch_is_not_sent_again_and_again(
     queue.write_batch(
         [keyed("stuck"), keyed("stuck")].into_iter().chain(std::iter::repeat_n(keyed("busy"), 200)),
     );
-    let (mut ada, mut bob, mut bytes) = (queue.join("ada"), queue.join("bob"), 0);
+    let mut ada = queue.join("ada");
+    let mut bob = queue.join("bob");
+    let mut bytes = 0;
     assert_eq!(ada.take_offsets(1), [0]);
     for offset in 2..202 {
         let response = bob.fetch(500, 30_000);

@@ -41,7 +41,8 @@ async fn sessions_follow_their_epochs_and_have_limits() {
         Queue::start_with(&[], |it| _ = it.set("group.share.max.share.sessions", "2")).await;
     queue.write(3);
     let [mut ada, mut bob, mut eve] = ["ada", "bob", "eve"].map(|member| queue.join(member));
-    let (open, other) = (eve.request(1, 0), ada.request(1, 0));
+    let open = eve.request(1, 0);
+    let other = ada.request(1, 0);
     assert_eq!(
         acquired(&ada.client.call(2, &ShareFetchRequest { max_wait_ms: 30_000, ..other.clone() })),
         [(0, 1)]
@@ -113,7 +114,8 @@ async fn sessions_follow_their_epochs_and_have_limits() {
 #[tokio::test]
 async fn a_member_that_does_not_read_its_responses_delays_nobody() {
     let queue = Queue::start(&[]).await;
-    let (mut ada, mut eve) = (queue.join("ada"), queue.join("eve"));
+    let mut ada = queue.join("ada");
+    let mut eve = queue.join("eve");
     let mut socket = std::net::TcpStream::connect(queue.broker.address()).expect("a connection");
     for _ in 0..3 {
         std::io::Write::write_all(

@@ -254,7 +254,8 @@ fn a_protobuf_message_is_selected_by_its_name() {
 
 #[test]
 fn an_import_copies_everything_and_can_be_repeated() {
-    let (old, new) = (Desk::new(), Desk::new());
+    let old = Desk::new();
+    let new = Desk::new();
     for line in [
         "register orders order.avsc",
         "register orders city.avsc",
@@ -283,7 +284,8 @@ fn an_import_copies_everything_and_can_be_repeated() {
 
 #[test]
 fn an_import_reports_conflicts_and_overwrites_nothing() {
-    let (old, new) = (Desk::new(), Desk::new());
+    let old = Desk::new();
+    let new = Desk::new();
     old.run("schema register orders order.avsc");
     old.run("schema register baskets basket.avsc --reference Order=orders");
     old.run("schema register copies order.avsc");
@@ -302,7 +304,8 @@ fn an_import_reports_conflicts_and_overwrites_nothing() {
 
 #[test]
 fn an_import_follows_its_source_until_it_is_stopped() {
-    let (old, new) = (Desk::new(), Desk::new());
+    let old = Desk::new();
+    let new = Desk::new();
     let line = format!("schema import --from {} --follow --interval 100ms", old.url());
     let log = new.0.properties().dir().join("import.log");
     let mut import = Child::start("import", &mut new.command(&line), &log).expect("it starts");
@@ -338,7 +341,8 @@ fn the_password_in_a_url_is_never_printed() {
 
 #[test]
 fn long_numbers_survive_a_json_schema() {
-    let (desk, record) = (Desk::new(), "{\"amount\":12345678901234567.89,\"price\":1.10}\n");
+    let desk = Desk::new();
+    let record = "{\"amount\":12345678901234567.89,\"price\":1.10}\n";
     desk.write("any.json", r#"{"type":"object"}"#);
     desk.write("records", record);
     desk.exits(0, "schema register orders-value any.json --type json");

@@ -9,8 +9,10 @@ use super::LIMIT;
 
 #[test]
 fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions() {
-    let (ours, theirs) = (Authority::new("ours"), Authority::new("theirs"));
-    let (ours, theirs) = (ours.expect("an authority"), theirs.expect("another authority"));
+    let ours = Authority::new("ours");
+    let theirs = Authority::new("theirs");
+    let ours = ours.expect("an authority");
+    let theirs = theirs.expect("another authority");
     let key_store = ours.sign("broker", &["localhost", "127.0.0.1"]).expect("a certificate");
     let mut address = String::new();
     let broker = Sapwood::start_with(|properties| {

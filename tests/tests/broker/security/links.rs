@@ -29,7 +29,8 @@ fn run(broker: &Sapwood, words: &str) -> String {
 
 /// Repeats a command until its output satisfies `is_wanted`.
 fn await_output(broker: &Sapwood, words: &str, is_wanted: impl Fn(&str) -> bool) {
-    let (address, mut last) = (broker.address().to_string(), None);
+    let address = broker.address().to_string();
+    let mut last = None;
     let words: Vec<&str> = words.split(' ').chain(["-b", &address]).collect();
     let found = wait::until_slowly("the output", LIMIT, || {
         let output = last.insert(CmdOutput::by_sapwood(&words).expect("sapwood runs"));
@@ -222,7 +223,9 @@ fn a_link_requests_tokens_only_from_the_configured_urls() {
 #[ignore = "slow: starts three brokers"]
 fn copied_wildcards_do_not_open_local_resources() {
     let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
-    let (first, second, here) = (start(), start(), start());
+    let first = start();
+    let second = start();
+    let here = start();
     let link = |here: &Sapwood, name: &str, source: &Sapwood| {
         run(source, &format!("topic create {name}"));
         run(

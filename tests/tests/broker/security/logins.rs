@@ -49,7 +49,8 @@ struct Secured {
 
 impl Secured {
     fn start() -> Self {
-        let (mut sasl, http) = (String::new(), SocketAddr::from(([127, 0, 0, 1], free_port())));
+        let mut sasl = String::new();
+        let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
         let broker = Sapwood::start_with(|properties| {
             sasl = add_logins(properties);
             audit(properties);
@@ -161,7 +162,8 @@ fn a_deleted_user_loses_every_login_session_and_delegation_token() {
     let token = open.call(2, &CreateDelegationTokenRequest::default().with_max_lifetime_ms(-1));
     let mut by_token = login(&secured.sasl.to_string(), "SCRAM-SHA-256", "", "");
     by_token.truncate(3);
-    let (id, secret) = (&token.token_id, STANDARD.encode(&token.hmac));
+    let id = &token.token_id;
+    let secret = STANDARD.encode(&token.hmac);
     let module = "org.apache.kafka.common.security.scram.ScramLoginModule required";
     by_token.push(format!(
         "sasl.jaas.config={module} username=\"{id}\" password=\"{secret}\" tokenauth=\"true\";"
@@ -265,9 +267,10 @@ fn logins_by_certificate_are_audited() {
 
 #[test]
 fn the_changes_of_a_link_are_audited() {
-    let (source, here) =
-        (Sapwood::start().expect("a source"), Sapwood::start_with(audit).expect("a broker"));
-    let (there, address) = (source.address().to_string(), here.address().to_string());
+    let source = Sapwood::start().expect("a source");
+    let here = Sapwood::start_with(audit).expect("a broker");
+    let there = source.address().to_string();
+    let address = here.address().to_string();
     run_sapwood(&there, "topic create orders").expect("a topic");
     run_sapwood(&address, &format!("link create old --source {there}")).expect("a link");
     await_audit(&here, 1, &[("resource", "LINK".into()), ("principal", "User:ANONYMOUS".into())]);

@@ -71,7 +71,8 @@ fn the_recipes_carry_an_event_with_and_without_security() {
     dev.stop();
 
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     sapwood(&format!("server secure {} --port {port} --host 127.0.0.25", text(folder)));
     let _broker = start(folder, "127.0.0.25", port);
     let admin = text(&folder.join("admin.properties"));

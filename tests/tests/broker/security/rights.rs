@@ -69,8 +69,10 @@ fn the_unauthorized_topics_of_a_transaction_are_named() {
         let partitions = topic.results_by_partition.iter();
         partitions.map(|one| (&*topic.name.0, one.partition_index, one.partition_error_code))
     });
-    let (kept, refused) = (ErrorCode::OperationNotAttempted, ErrorCode::TopicAuthorizationFailed);
-    let (kept, refused) = (kept.code(), refused.code());
+    let kept = ErrorCode::OperationNotAttempted;
+    let refused = ErrorCode::TopicAuthorizationFailed;
+    let kept = kept.code();
+    let refused = refused.code();
     let expected =
         [("logs", 0, kept), ("logs", 1, kept), ("secret", 0, refused), ("secret", 1, refused)];
     assert_eq!(response.collect::<Vec<_>>(), expected);
@@ -134,7 +136,8 @@ fn the_console_and_metrics_require_describe_on_the_cluster() {
         properties.set("http.listener", &format!("127.0.0.1:{port}"));
     });
     let broker = broker.expect("a broker");
-    let (open, page) = (broker.address().to_string(), ([127, 0, 0, 1], port).into());
+    let open = broker.address().to_string();
+    let page = ([127, 0, 0, 1], port).into();
     for (user, topic) in [("ada", "logs"), ("bob", "secret")] {
         operator(&open, &["user", "create", user, "--password", "known"]);
         operator(&open, &["topic", "create", topic]);

@@ -13,7 +13,8 @@ use super::LIMIT;
 #[test]
 fn a_single_host_can_be_joined_by_another() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     sapwood(&format!("server secure {} --port {port} --host 127.0.0.6", text(folder)));
     let _nodes = [start(folder, "127.0.0.6", port), add_broker(folder, "127.0.0.7", port)];
     sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
@@ -23,7 +24,8 @@ fn a_single_host_can_be_joined_by_another() {
 #[test]
 fn a_broker_that_is_not_authorized_to_join_points_to_the_log_of_the_controller() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     sapwood(&format!("server secure {} --port {port} --host 127.0.0.9", text(folder)));
     sapwood(&format!("server secure {} --host 127.0.0.10", text(folder)));
     let mut controller = start(folder, "127.0.0.9", port);

@@ -34,7 +34,8 @@ async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
     let broker = broker();
     // The service denies access to its log, and does so again if that ACL is deleted.
     let anonymous = TestClient::to(broker.address());
-    let (admin, log) = (anonymous.admin(), TopicName::new("__zookeeper").expect("a name"));
+    let admin = anonymous.admin();
+    let log = TopicName::new("__zookeeper").expect("a name");
     let on_log = [AclFilter { name: Some(log.to_string()), ..AclFilter::default() }];
     let exists = async || admin.describe_acls(&on_log[0]).await.is_ok_and(|acls| acls.len() == 1);
     wait::until_async("the ACL", LIMIT, &exists).await.expect("the service creates it");

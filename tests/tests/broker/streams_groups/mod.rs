@@ -34,7 +34,8 @@ fn tasks_are_spread_evenly_and_move_only_if_they_must() {
     let [mut a, mut b, mut c] = ["a", "b", "c"].map(|id| Instance::of(&broker, id).joined());
     settle([&mut a, &mut b, &mut c]);
     assert_eq!([&a, &b, &c].map(counts), [[2, 0, 0], [1, 0, 0], [1, 0, 0]]);
-    let (of_a, of_b) = (a.tasks.clone(), b.tasks[0][0]);
+    let of_a = a.tasks.clone();
+    let of_b = b.tasks[0][0];
     c.next.member_epoch = -1;
     c.beat();
     settle([&mut a, &mut b]);
@@ -66,7 +67,8 @@ fn a_member_that_does_not_revoke_in_time_is_removed() {
     let broker = start(|_| ());
     let mut a = Instance::of(&broker, "a");
     a.next.rebalance_timeout_ms = 100;
-    let (mut a, mut b) = (a.joined(), Instance::of(&broker, "b").joined());
+    let mut a = a.joined();
+    let mut b = Instance::of(&broker, "b").joined();
     let removed = || (a.send().error_code == ErrorCode::UnknownMemberId.code()).then_some(());
     wait::until("the removal", LIMIT, removed).expect("the member is removed");
     settle([&mut b]);
@@ -97,7 +99,8 @@ fn standbys_are_in_other_processes_and_take_over() {
 fn a_task_with_a_state_moves_when_it_is_warm_even_after_a_restart() {
     let mut broker =
         start(|properties| _ = properties.set("group.streams.num.warmup.replicas", "1"));
-    let (mut a, mut b) = (Instance::of(&broker, "a").joined(), Instance::of(&broker, "b"));
+    let mut a = Instance::of(&broker, "a").joined();
+    let mut b = Instance::of(&broker, "b");
     b.lags(10_001);
     settle([&mut a, &mut b]);
     assert_eq!([&a, &b].map(counts), [[4, 0, 0], [0, 0, 1]]);
@@ -124,7 +127,8 @@ fn a_warm_up_without_a_known_lag_ends_after_a_few_heartbeat_intervals() {
             .set("group.streams.min.heartbeat.interval.ms", "100")
             .set("group.streams.heartbeat.interval.ms", "100");
     });
-    let (mut a, mut b) = (Instance::of(&broker, "a").joined(), Instance::of(&broker, "b"));
+    let mut a = Instance::of(&broker, "a").joined();
+    let mut b = Instance::of(&broker, "b");
     b.lags(i64::MAX);
     b.beat();
     assert_eq!(counts(&b), [0, 0, 2]);
@@ -140,7 +144,8 @@ fn a_warm_up_without_a_known_lag_ends_after_a_few_heartbeat_intervals() {
 fn an_older_epoch_commits_only_tasks_that_the_member_has_had_since() {
     let broker = start(|_| ());
     let [mut a, mut b] = ["a", "b"].map(|id| Instance::of(&broker, id).joined());
-    let (first, stale) = (a.next.member_epoch, ErrorCode::StaleMemberEpoch.code());
+    let first = a.next.member_epoch;
+    let stale = ErrorCode::StaleMemberEpoch.code();
     a.send();
     assert_eq!(a.commit(first, 3), 0, "a member commits a task before it revokes it");
     settle([&mut a, &mut b]);
@@ -190,7 +195,8 @@ fn a_static_member_keeps_its_tasks_while_it_is_away() {
         instance.next.instance_id = Some("static".into());
         instance
     });
-    let (mut a, mut b) = (a.joined(), Instance::of(&broker, "b"));
+    let mut a = a.joined();
+    let mut b = Instance::of(&broker, "b");
     settle([&mut a, &mut b]);
     assert_eq!(again.send().error_code, ErrorCode::UnreleasedInstanceId.code());
     let epoch = std::mem::replace(&mut a.next.member_epoch, -2);
@@ -327,7 +333,8 @@ fn a_member_needs_permissions_for_its_group_and_for_each_topic() {
     run(&broker, "topic delete app-changelog -y");
     allow("read --group app");
     allow("describe --topic input");
-    let (denied, hidden) = (ErrorCode::TopicAuthorizationFailed.code(), a.describe());
+    let denied = ErrorCode::TopicAuthorizationFailed.code();
+    let hidden = a.describe();
     assert_eq!((a.send().error_code, hidden.error_code), (denied, denied));
     assert!(hidden.members.is_empty() && hidden.topology.is_none(), "{hidden:?}");
 

@@ -99,8 +99,10 @@ fn assert_has_all_records(output: &str) {
 
 #[test]
 fn the_commands_of_the_guide_work() {
-    let (guide, laptop) = (&mut Guide::read(), Laptop::with_free_ports());
-    let (broker, bucket) = (laptop.address(), laptop.home().join("bucket"));
+    let guide = &mut Guide::read();
+    let laptop = Laptop::with_free_ports();
+    let broker = laptop.address();
+    let bucket = laptop.home().join("bucket");
     let address = broker.parse().expect("an address");
     let dev = guide.dev("dev", &laptop);
     guide.run("write", &laptop, &broker);

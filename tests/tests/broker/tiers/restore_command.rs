@@ -20,7 +20,8 @@ struct Scene {
 
 impl Scene {
     fn new() -> Self {
-        let (laptop, folder) = (Laptop::with_free_ports(), Folder::create());
+        let laptop = Laptop::with_free_ports();
+        let folder = Folder::create();
         let store = format!(
             "--override remote.store.url=file://{} --override remote.backup.interval.ms=200",
             folder.root().display()

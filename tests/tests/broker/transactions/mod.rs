@@ -30,7 +30,8 @@ async fn aborts_commits_and_is_fenced(version: i16) {
     let broker = Sapwood::start().expect("a broker");
     let client = TestClient::to(broker.address());
     let level = FeatureChange { name: "transaction.version".into(), level: version };
-    let (admin, downgrade) = (client.admin(), UpgradeType::SafeDowngrade);
+    let admin = client.admin();
+    let downgrade = UpgradeType::SafeDowngrade;
     admin.update_features(&[level], downgrade, false).await.expect("the feature is updated");
     let coins = client.create(NewTopic::new("coins").partitions(PARTITIONS)).await;
     let coins = coins.expect("the topic");
@@ -114,7 +115,8 @@ async fn records_sent_during_a_commit_are_part_of_the_transaction() {
     for _ in 0..10 {
         bank.begin_transaction().expect("no other transaction is open");
         send_one(&bank, &coins).await.expect("the transaction is open");
-        let (teller, topic) = (Arc::clone(&bank), coins.clone());
+        let teller = Arc::clone(&bank);
+        let topic = coins.clone();
         let teller = tokio::spawn(async move {
             let mut taken = 1;
             while send_one(&teller, &topic).await.is_ok() {

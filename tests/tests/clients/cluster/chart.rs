@@ -149,7 +149,8 @@ fn a_restore_has_the_credentials_of_the_brokers_and_scaling_restarts_no_pod() {
         let (_, rest) = rendered.split_once("  podManagementPolicy").expect("a StatefulSet");
         rest.split_once("  volumeClaimTemplates").expect("its end").0.to_owned()
     };
-    let (three, five) = (render(3), render(5));
+    let three = render(3);
+    let five = render(5);
     assert_eq!(pods(&three), pods(&five));
     assert!(five.contains("  brokers: \"0,1,2,3,4\"\n"), "{five}");
     assert_eq!(three.matches("\n    role: ours\n").count(), 1, "{three}");
@@ -264,7 +265,8 @@ fn common_labels_and_annotations_reach_all_objects_and_no_selector() {
             assert_eq!(format!("{object}\n").matches(line).count(), 1, "{line} in {object}");
         }
         // Kubernetes cannot change a selector, so only the labels of the pods may have them.
-        let (pods, inline) = (object.matches(" template:\n"), object.matches(r#""team":"a""#));
+        let pods = object.matches(" template:\n");
+        let inline = object.matches(r#""team":"a""#);
         assert_eq!(pods.count(), inline.count(), "{object}");
     }
 }

@@ -91,7 +91,8 @@ fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
     }
     for Client { name, endurance, shipping, slowest: [stop, kill] } in &mut clients {
         println!("{name}: fifty records took at most {stop:?} after a stop, {kill:?} after a kill");
-        let (finished, verified) = (endurance.finish(shipping), endurance.verify());
+        let finished = endurance.finish(shipping);
+        let verified = endurance.verify();
         let faults = [finished, verified].into_iter().filter_map(Result::err);
         let faults: Vec<_> = faults.map(|error| format!("{error:#}")).collect();
         assert!(faults.is_empty(), "{name}: {}", faults.join("\n"));

@@ -79,7 +79,8 @@ impl Bench {
         let ours = self.run_rows(&rows, |name, words| self.script(name, words))?;
         ensure!(kafka.len() == ours.len(), "both tools must run the same commands");
         let differs = |((line, kafka), (_, ours)): ((String, ToolOutput), (String, ToolOutput))| {
-            let (kafka, ours) = (normal::of(&kafka), normal::of(&ours));
+            let kafka = normal::of(&kafka);
+            let ours = normal::of(&ours);
             (kafka != ours).then(|| format!("$ {line}\n{}", normal::diff(&kafka, &ours)))
         };
         Ok(kafka.into_iter().zip(ours).filter_map(differs).collect())
@@ -90,7 +91,9 @@ impl Bench {
         rows: &[Row],
         tool: impl Fn(&str, &[String]) -> Result<ToolOutput>,
     ) -> Result<Vec<(String, ToolOutput)>> {
-        let (mut ran, mut members, mut instances) = (Vec::new(), Vec::new(), Vec::new());
+        let mut ran = Vec::new();
+        let mut members = Vec::new();
+        let mut instances = Vec::new();
         self.empty_files()?;
         for row in rows {
             match row {

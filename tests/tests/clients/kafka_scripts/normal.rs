@@ -63,7 +63,8 @@ pub(super) fn diff(kafka: &ToolOutput, ours: &ToolOutput) -> String {
         (kafka.out.clone(), ours.out.clone()),
         (kafka.err.clone(), ours.err.clone()),
     ] {
-        let (mut kafka, mut ours) = (kafka.split('\n'), ours.split('\n'));
+        let mut kafka = kafka.split('\n');
+        let mut ours = ours.split('\n');
         loop {
             match (kafka.next(), ours.next()) {
                 (None, None) => break,

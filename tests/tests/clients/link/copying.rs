@@ -95,7 +95,8 @@ fn follow_settings(migration: &Migration) {
 
 /// Recreates a topic at the source. Its copy keeps the old records until it is deleted, and then starts again.
 fn keep_a_recreated_topic(migration: &Migration) {
-    let (target, read) = (&migration.target, "topic consume payments -o start -e -q");
+    let target = &migration.target;
+    let read = "topic consume payments -o start -e -q";
     write_numbers(&migration.source, "payments", 1000..1001).expect("a record");
     await_output(target, read, "1000");
     migration.on_source("topic delete payments -y");

@@ -32,7 +32,8 @@ impl Migration {
 
     /// Takes two running clusters, and creates the topic in Kafka.
     pub(super) fn between(kafka: KafkaCluster, sapwood: Cluster) -> Self {
-        let (source, target) = (kafka.bootstrap(), sapwood.bootstrap());
+        let source = kafka.bootstrap();
+        let target = sapwood.bootstrap();
         let migration = Self { kafka, sapwood, source, target };
         // Kafka accepts a request for the default replication factor only since 2.4.
         let replicas = migration.kafka.properties(1).get("default.replication.factor");

@@ -108,7 +108,8 @@ fn write(
     let lines: Vec<String> = keys.iter().map(|key| format!("{key}:value {key}\n")).collect();
     std::fs::write(&file, lines.concat())?;
     partitions.try_for_each(|partition| {
-        let (codec, file) = (CODECS[partition], file.path().display());
+        let codec = CODECS[partition];
+        let file = file.path().display();
         let words = format!(
             "topic produce {topic} -q -k : -p {partition} -z {codec} --file {file} {flags}"
         );

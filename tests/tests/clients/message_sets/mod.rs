@@ -211,7 +211,8 @@ fn conversions_are_counted_and_can_be_disabled_for_consumers() {
 fn every_broker_serves_version_0_of_the_offset_apis() {
     let cluster = Cluster::start(3).expect("three brokers");
     run_sapwood(&cluster.bootstrap(), "topic create read -p 2").expect("the topic");
-    let (group, name) = (GroupId("old".into()), TopicName("read".into()));
+    let group = GroupId("old".into());
+    let name = TopicName("read".into());
     let connect = |broker: &Sapwood| RawClient::connect(broker.address());
     let mut clients: Vec<_> = cluster.brokers.iter().map(connect).collect();
     for client in &mut clients {

@@ -320,7 +320,8 @@ fn generate_writes_the_committed_files_and_a_valid_configuration() {
     let dir = TempDir::new().expect("a directory");
     let path = |name: &str| dir.path().join(name).display().to_string();
     assert_eq!(generate(&["alerts", "--file", &path("sapwood.rules.yml")]), "");
-    let (config, password) = (path("prometheus.yml"), path("a \"password\""));
+    let config = path("prometheus.yml");
+    let password = path("a \"password\"");
     fs::write(&password, "secret").expect("a file");
     let arguments =
         "prometheus-config --target a:9644 --target b:9644,c:9644 --cluster a:b --tls --user no";

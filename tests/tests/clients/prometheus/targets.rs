@@ -27,7 +27,8 @@ fn sapwood(words: &str) {
 #[ignore = "slow: Prometheus has to scrape the broker several times"]
 fn a_secured_broker_is_scraped_with_a_password_over_tls() {
     let dir = TempDir::new().expect("a directory");
-    let (safe, port) = (text(&dir.path().join("safe")), free_port());
+    let safe = text(&dir.path().join("safe"));
+    let port = free_port();
     sapwood(&format!("server secure {safe} --host 127.0.0.1 --port {port}"));
     let http = std::iter::repeat_with(address).find(|http| http.port() != port + 1);
     let http = http.expect("an address");
@@ -41,8 +42,8 @@ fn a_secured_broker_is_scraped_with_a_password_over_tls() {
     let command = Command::new(binary().expect("the binary"));
     let _broker = Sapwood::launch(&properties, command).expect("a broker");
 
-    let (admin, password) =
-        (format!("--command-config {safe}/admin.properties"), format!("{safe}/p"));
+    let admin = format!("--command-config {safe}/admin.properties");
+    let password = format!("{safe}/p");
     fs::write(&password, "a long password\n").expect("a file");
     sapwood(&format!("{admin} user create prometheus --password-file {password}"));
     sapwood(&format!("{admin} acl create --allow prometheus --operation describe --cluster"));
@@ -56,7 +57,8 @@ fn a_secured_broker_is_scraped_with_a_password_over_tls() {
 #[ignore = "slow: Prometheus has to scrape each situation several times"]
 fn a_dedicated_controller_reports_a_broker_that_is_not_a_target() {
     let dirs = [(); 2].map(|()| TempDir::new().expect("a directory"));
-    let (quorum, http) = (address(), address());
+    let quorum = address();
+    let http = address();
     let mut controller = Properties::alone(dirs[0].path());
     controller
         .set("node.id", "101")

@@ -32,7 +32,8 @@ pub(crate) fn describe(session: &mut Session) {
     session.every("on a controller", controllers);
     session.client = RawClient::connect(session.properties.address());
     session.every("", |_| {
-        let (topic_name, partitions) = (topic("__cluster_metadata"), vec![Default::default()]);
+        let topic_name = topic("__cluster_metadata");
+        let partitions = vec![Default::default()];
         let topics = vec![new!(describe_quorum_request::TopicData { topic_name, partitions })];
         new!(DescribeQuorumRequest { topics })
     });
@@ -50,7 +51,8 @@ pub(crate) fn change(session: &mut Session) {
     // A change of the voters can only succeed with a second controller.
     let voter_directory_id = Uuid::from_u128(7 << 64);
     session.every("duplicate voter", |_| {
-        let (name, host) = (text("CONTROLLER"), text("localhost"));
+        let name = text("CONTROLLER");
+        let host = text("localhost");
         let listeners = vec![new!(add_raft_voter_request::Listener { name, host, port: 1 })];
         let voter = new!(AddRaftVoterRequest { voter_id: 1, voter_directory_id, listeners });
         voter.with_cluster_id(None).with_timeout_ms(TIMEOUT_MS)

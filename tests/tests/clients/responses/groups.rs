@@ -45,7 +45,8 @@ pub(crate) fn group(name: &str) -> GroupId {
 }
 
 fn join(name: &str) -> JoinGroupRequest {
-    let (range, metadata) = (text("range"), Bytes::from_static(SUBSCRIPTION));
+    let range = text("range");
+    let metadata = Bytes::from_static(SUBSCRIPTION);
     new!(JoinGroupRequest {
         group_id: group(name),
         session_timeout_ms: 600_000,
@@ -106,7 +107,8 @@ fn members(session: &mut Session) {
     }
     let member_id = stable(session, "classic");
     for (case, generation_id) in [("", 1), ("wrong generation", 7)] {
-        let (group_id, member_id) = (group("classic"), member_id.clone());
+        let group_id = group("classic");
+        let member_id = member_id.clone();
         let heartbeat = new!(HeartbeatRequest { group_id, member_id, generation_id });
         session.every(case, |_| heartbeat.clone());
     }
@@ -198,7 +200,8 @@ fn fetches(session: &mut Session, read: Topic) {
             topic_id: when(version >= 10, id),
             partition_indexes: vec![0, 1],
         });
-        let (group_id, topics) = (group(group_id), when(!is_all, Some(vec![one])));
+        let group_id = group(group_id);
+        let topics = when(!is_all, Some(vec![one]));
         new!(OffsetFetchRequest {
             groups: vec![new!(OffsetFetchRequestGroup { group_id, topics })]
         })

@@ -152,10 +152,12 @@ const KNOWN: &[(&str, &[Row])] = &[
 
 /// Returns the differences that no row lists, and the rows that list no difference.
 pub(crate) fn sort_out(found: &[Difference]) -> (Vec<&Difference>, Vec<&'static Row>) {
-    let (mut unlisted, mut stale) = (Vec::from_iter(found), Vec::new());
+    let mut unlisted = Vec::from_iter(found);
+    let mut stale = Vec::new();
     for row in KNOWN.iter().flat_map(|(_, rows)| *rows) {
         let (api, versions, patterns) = row;
-        let (patterns, before) = (patterns.map(compile), unlisted.len());
+        let patterns = patterns.map(compile);
+        let before = unlisted.len();
         unlisted.retain(|it| {
             let mut texts = patterns.iter().zip([it.case, &it.field, &it.sapwood, &it.kafka]);
             let is_about = it.api == *api && versions.contains(&it.version);
@@ -188,9 +190,10 @@ fn the_page_matches_the_table() {
         for (index, (api, versions, patterns)) in rows.iter().enumerate() {
             let cells =
                 patterns.map(|it| if it.is_empty() { String::new() } else { format!("`{it}`") });
-            let (first, last) = (versions.start(), versions.end());
-            let (cells, reason) =
-                (cells.join(" | "), if index == 0 { reason } else { "As above." });
+            let first = versions.start();
+            let last = versions.end();
+            let cells = cells.join(" | ");
+            let reason = if index == 0 { reason } else { "As above." };
             writeln!(page, "| {api:?} | {first} to {last} | {cells} | {reason} |")
                 .expect("writing to a string cannot fail");
         }

@@ -64,7 +64,8 @@ fn compare(release: &str, versions: Versions) -> Vec<known::Difference> {
 
     let sapwood = Sapwood::start_with(configure).expect("a broker");
     let advertised = || Advertised::by(&mut RawClient::connect(sapwood.address()));
-    let (for_sapwood, for_kafka) = (advertised(), advertised());
+    let for_sapwood = advertised();
+    let for_kafka = advertised();
     let ours = run(Session::new("Sapwood", sapwood.properties(), for_sapwood, versions));
     let serving = wait_until_serving(properties.address(), START_LIMIT);
     serving.unwrap_or_else(|late| panic!("{late}\n{}", kafka.output_tail()));

@@ -70,7 +70,8 @@ fn txn_offset_commit_reports_a_loading_coordinator_since_version_2() {
     client.call(7, &creation("t"));
     client.join(&sapwood_tests::raw_client::member("g"));
     // The group has a coordinator, but the transaction has none yet.
-    let (name, partitions) = (topic("t"), vec![Default::default()]);
+    let name = topic("t");
+    let partitions = vec![Default::default()];
     let commit = new!(TxnOffsetCommitRequest {
         transactional_id: TransactionalId(text("copier")),
         group_id: group("g"),

@@ -121,7 +121,8 @@ fn without_padding(set: &[u8]) -> usize {
 /// Consumers support zstd since version 10 (KIP-110).
 fn read_zstd(session: &mut Session) {
     let mut request = creation("zstd");
-    let (name, value) = (text("compression.type"), Some(text("zstd")));
+    let name = text("compression.type");
+    let value = Some(text("zstd"));
     request.topics[0]
         .configs
         .push(new!(create_topics_request::CreatableTopicConfig { name, value }));

@@ -140,7 +140,8 @@ fn logins(session: &mut Session) {
 }
 
 fn tokens(session: &mut Session) {
-    let (principal_type, principal_name) = (text("User"), text("bob"));
+    let principal_type = text("User");
+    let principal_name = text("bob");
     let bob =
         new!(create_delegation_token_request::CreatableRenewers { principal_type, principal_name });
     let create = |version| {

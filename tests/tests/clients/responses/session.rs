@@ -65,7 +65,8 @@ impl Session {
                 Versions::Dropped => (code, *all.start()..current),
             }
         });
-        let (versions, client) = (versions.collect(), RawClient::connect(properties.address()));
+        let versions = versions.collect();
+        let client = RawClient::connect(properties.address());
         let properties = properties.clone();
         Self { broker, properties, client, versions, responses: BTreeMap::new(), barriers: 0 }
     }
@@ -122,7 +123,8 @@ impl Session {
         R: RequestBody<Response: Debug>,
     {
         let response = self.call(version, request);
-        let (broker, errors) = (self.broker, Field::of(&response).errors());
+        let broker = self.broker;
+        let errors = Field::of(&response).errors();
         assert!(errors.is_empty(), "{broker} refuses {:?} {version}: {response:?}", R::KEY);
         response
     }
@@ -143,7 +145,8 @@ impl Session {
     pub(crate) fn settle(&mut self) {
         for _ in 0..2 {
             self.barriers += 1;
-            let (value, name) = (f64::from(self.barriers), Some(text("barrier")));
+            let value = f64::from(self.barriers);
+            let name = Some(text("barrier"));
             let kind = || text("client-id");
             let entity = vec![new!(EntityData { entity_type: kind(), entity_name: name.clone() })];
             let ops = vec![new!(OpData { key: text("producer_byte_rate"), value })];

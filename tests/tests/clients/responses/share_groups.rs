@@ -63,7 +63,8 @@ fn records(session: &mut Session, version: i16, group: &str, (_, id): Topic) {
         })
     };
     let acknowledge = |share_session_epoch, all: &[(i64, i8)]| {
-        let (group_id, member_id) = (Some(text(group)), Some(text(MEMBER)));
+        let group_id = Some(text(group));
+        let member_id = Some(text(MEMBER));
         new!(ShareAcknowledgeRequest {
             group_id,
             member_id,

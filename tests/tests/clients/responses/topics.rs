@@ -31,7 +31,8 @@ pub(crate) fn create(session: &mut Session, name: &str) -> Uuid {
 
 pub(crate) fn creation(name: &str) -> CreateTopicsRequest {
     let config = new!(CreatableTopicConfig { name: text("retention.ms"), value: Some(text("-1")) });
-    let (name, configs) = (topic(name), vec![config]);
+    let name = topic(name);
+    let configs = vec![config];
     let one = new!(CreatableTopic { name, num_partitions: 2, replication_factor: 1, configs });
     new!(CreateTopicsRequest { topics: vec![one] })
 }
@@ -120,7 +121,8 @@ fn configs(session: &mut Session) {
     session.every("", |version| {
         new!(ListConfigResourcesRequest { resource_types: when(version >= 1, vec![TOPIC, BROKER]) })
     });
-    let (name, value) = (text("retention.ms"), Some(text("-1")));
+    let name = text("retention.ms");
+    let value = Some(text("-1"));
     for (case, resource) in [("", "logs"), ("unknown topic", "unknown")] {
         session.every(case, |_| {
             use alter_configs_request::{AlterConfigsResource, AlterableConfig};

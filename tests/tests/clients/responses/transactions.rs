@@ -49,7 +49,8 @@ pub(crate) fn all(session: &mut Session) {
         use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
         let one =
             new!(WritableTxnMarkerTopic { name: topic("ledger"), partition_indexes: vec![0] });
-        let (producer_id, producer_epoch) = (open.id, open.epoch);
+        let producer_id = open.id;
+        let producer_epoch = open.epoch;
         let marker = new!(WritableTxnMarker { producer_id, producer_epoch, topics: vec![one] });
         new!(WriteTxnMarkersRequest { markers: vec![marker] })
     });
@@ -180,7 +181,8 @@ impl Producer {
 
     fn commit_offset(&self) -> TxnOffsetCommitRequest {
         use txn_offset_commit_request::TxnOffsetCommitRequestTopic;
-        let (name, partitions) = (topic("ledger"), vec![Default::default()]);
+        let name = topic("ledger");
+        let partitions = vec![Default::default()];
         new!(TxnOffsetCommitRequest {
             transactional_id: self.name.clone(),
             producer_id: self.id,

@@ -146,7 +146,8 @@ fn a_brokers_own_certificate_of_version_1_is_refused_with_the_reason() {
 
 #[test]
 fn the_principal_of_a_certificate_is_the_same_as_in_kafka() {
-    let (openssl, authority) = (OpenSsl::new(), Authority::new("ours").expect("an authority"));
+    let openssl = OpenSsl::new();
+    let authority = Authority::new("ours").expect("an authority");
     let (_broker, address) = start_with_tls(&authority, |properties| {
         properties
             .set("ssl.client.auth", "required")

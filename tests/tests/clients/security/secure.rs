@@ -10,7 +10,8 @@ use super::{LIMIT, librdkafka};
 #[test]
 fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (dir.path().join("safe"), free_port());
+    let folder = dir.path().join("safe");
+    let port = free_port();
     let made = text(&folder);
     sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
     let again = CmdOutput::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");

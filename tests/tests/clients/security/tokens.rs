@@ -35,7 +35,8 @@ fn add_oauth(properties: &mut Properties, provider: &Provider) -> String {
 #[test]
 fn librdkafka_java_and_our_cli_log_in_with_a_providers_token() {
     let (ada, eve) = (Provider::start("ada", 600), Provider::start("ada", 600));
-    let (ada, eve) = (ada.expect("a provider"), eve.expect("another provider"));
+    let ada = ada.expect("a provider");
+    let eve = eve.expect("another provider");
     let mut address = String::new();
     let broker = Sapwood::start_with(|properties| address = add_oauth(properties, &ada));
     let _broker = broker.expect("a broker");
@@ -151,7 +152,8 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
         let lines = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", &jaas];
         apache::settings(dir.path(), &format!("{user}.properties"), &lines).expect("a file")
     };
-    let (ada, bob) = (settings("ada", "his", ""), settings("bob", "his", ""));
+    let ada = settings("ada", "his", "");
+    let bob = settings("bob", "his", "");
     let script = |file: &str, arguments: &[&str]| {
         let mut ours = sapwood_command().expect("the binary");
         ours.arg0("kafka-delegation-tokens.sh").args(["--bootstrap-server", &address]);
@@ -169,7 +171,8 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
         last.split_whitespace().map(str::to_owned).collect::<Vec<_>>()
     };
     let made = row(&theirs(&ada, &create).expect("a token"));
-    let (id, secret) = (&made[0], &made[1]);
+    let id = &made[0];
+    let secret = &made[1];
     let by_token = settings(id, secret, " tokenauth=\"true\"");
     let listed = ["--bootstrap-server", &address, "--command-config", &by_token, "--list"];
     let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &listed);
@@ -181,7 +184,8 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     assert!(another.err.contains("not allowed on PLAINTEXT"), "{another:?}");
 
     // Both scripts print the same table.
-    let (of_theirs, of_ours) = (theirs(&ada, &["--describe"]), script(&ada, &["--describe"]));
+    let of_theirs = theirs(&ada, &["--describe"]);
+    let of_ours = script(&ada, &["--describe"]);
     assert_eq!(of_theirs.expect("Kafka's tool runs"), of_ours.out);
     let renewed = script(&bob, &["--renew", "--renew-time-period", "60000", "--hmac", secret]);
     assert!(renewed.out.contains("Completed renew operation"), "{renewed:?}");

@@ -81,7 +81,8 @@ fn runs_twenty_jobs_once(queue: &Queue) {
     let written = wait::wall_ms();
     queue.write("slow", 20, 1000);
     queue.await_empty();
-    let (began, ended) = (queue.events("began", "slow"), queue.events("ended", "slow"));
+    let began = queue.events("began", "slow");
+    let ended = queue.events("ended", "slow");
     let jobs: BTreeSet<_> = ended.iter().map(|event| &event.job).collect();
     let found = (began.len(), jobs.len(), workers(&began));
     assert_eq!(found, (20, 20, 4), "{}: runs, jobs and workers of {began:?}", queue.topic);
@@ -144,7 +145,8 @@ impl<'a> Queue<'a> {
 
     /// Waits until the broker has an acknowledgement for each job, after which none can run again.
     fn await_empty(&self) {
-        let (admin, group) = (self.client.admin(), self.topic.to_string());
+        let admin = self.client.admin();
+        let group = self.topic.to_string();
         let emptied = wait::until_slowly(&format!("the end of the jobs of {group}"), LIMIT, || {
             let offsets = self.runtime.block_on(admin.share_offsets(&group)).ok()?;
             let empty = offsets.values().filter(|offset| offset.lag == Some(0));

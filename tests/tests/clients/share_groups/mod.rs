@@ -159,7 +159,8 @@ fn no_delayed_record_is_early_or_lost_when_the_leader_is_killed() {
         stage.until(queue, |all| !all.is_empty());
     }
     // Every sixth record has no delay.
-    let (begin, mut random) = (wait::wall_ms() + 1000, StdRng::seed_from_u64(7));
+    let begin = wait::wall_ms() + 1000;
+    let mut random = StdRng::seed_from_u64(7);
     let due = |n| (n % 6 > 0).then(|| begin + random.random_range(0..8000));
     let times: Vec<_> = (0..6000).map(due).collect();
     stage.write(&times.iter().map(|due| due.map_or(record("a"), at)).collect::<Vec<_>>());

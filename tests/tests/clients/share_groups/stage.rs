@@ -78,7 +78,8 @@ impl Stage {
                 properties.enable_scram_and_acls();
             }
         });
-        let (cluster, runtime) = (cluster.expect("brokers"), Runtime::new().expect("a runtime"));
+        let cluster = cluster.expect("brokers");
+        let runtime = Runtime::new().expect("a runtime");
         let client = runtime.block_on(async {
             let client = TestClient::to(cluster.brokers[brokers / 2].address());
             for queue in CLIENTS {
@@ -101,7 +102,8 @@ impl Stage {
 
     /// Writes the same records to each queue, in as few batches as possible.
     pub(super) fn write(&self, records: &[Record]) {
-        let (linger, batch_bytes) = (LIMIT / 4, 500_000);
+        let linger = LIMIT / 4;
+        let batch_bytes = 500_000;
         self.runtime.block_on(async {
             let options = ProducerOptions { linger, batch_bytes, ..ProducerOptions::default() };
             let producer = self.client.producer(options).expect("a producer");

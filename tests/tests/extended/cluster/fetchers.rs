@@ -70,7 +70,8 @@ async fn a_fetcher_whose_partitions_are_all_paused_does_not_spin() {
         .expect("in time");
     let began = wait::now();
     wait::pause(Duration::from_secs(3));
-    let (sent, seconds) = (fetches(), began.elapsed().as_secs_f64());
+    let sent = fetches();
+    let seconds = began.elapsed().as_secs_f64();
     // At worst, each partition is added, paused and checked again by fetches of its own.
     assert!(sent < f64::from(PARTITIONS) * (8.0 + 2.0 * seconds), "{sent} fetches in {seconds} s");
 

@@ -48,7 +48,8 @@ async fn take_jobs(client: &TestClient) -> (ShareConsumer, Vec<Delivery>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_tool_explains_why_a_queue_is_stuck() {
     let (cluster, visitors) = cluster();
-    let (at, client) = (cluster.bootstrap(), TestClient::to(cluster.brokers[0].address()));
+    let at = cluster.bootstrap();
+    let client = TestClient::to(cluster.brokers[0].address());
     let prints = |words: &str, wanted: &str| prints(&at, words, wanted);
     prints("topic create jobs -p 1 -c retention.ms=3600000", "jobs");
     prints("group seek workers --share --topics jobs --to start --execute", "jobs 0 - 0");
@@ -161,8 +162,8 @@ fn a_streams_group_is_shown_with_its_topics_and_tasks() {
 
 #[test]
 fn a_cluster_file_creates_a_dead_letter_topic_before_a_group_names_it() {
-    let (broker, file) =
-        (Sapwood::start().expect("a broker"), tempfile::NamedTempFile::new().expect("a file"));
+    let broker = Sapwood::start().expect("a broker");
+    let file = tempfile::NamedTempFile::new().expect("a file");
     let groups =
         "groups:\n  - name: workers\n    config: { errors.deadletterqueue.topic.name: dlq.jobs }\n";
     let topics =
@@ -178,7 +179,8 @@ fn a_cluster_file_creates_a_dead_letter_topic_before_a_group_names_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     let (cluster, [visitor, ..]) = cluster();
-    let (at, client) = (cluster.bootstrap(), TestClient::to(cluster.brokers[0].address()));
+    let at = cluster.bootstrap();
+    let client = TestClient::to(cluster.brokers[0].address());
     run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
     let (mut member, taken) = take_jobs(&client).await;
     taken[1..].iter().for_each(|job| member.acknowledge(job, AcknowledgeType::Reject));

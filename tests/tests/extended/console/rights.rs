@@ -54,7 +54,8 @@ impl Secured {
     }
 
     pub(super) fn start_with(configure: impl Fn(&mut Properties)) -> Self {
-        let (console, dir) = (Visitor::of_free_port(), tempfile::tempdir().expect("a directory"));
+        let console = Visitor::of_free_port();
+        let dir = tempfile::tempdir().expect("a directory");
         let mut sasl = None;
         let broker = Sapwood::start_with(|properties| {
             sasl = Some(add_logins(properties));
@@ -93,8 +94,8 @@ impl Secured {
 #[test]
 fn a_user_sees_and_changes_only_what_the_acls_allow() {
     let secured = Secured::start();
-    let (root, ada) =
-        (secured.console.logged_in("broker:theirs"), secured.console.logged_in("ada:hers"));
+    let root = secured.console.logged_in("broker:theirs");
+    let ada = secured.console.logged_in("ada:hers");
     for topic in ["logs", "listed", "secret"] {
         root.submit("/new-topic", &[("name", topic)]).expect("a topic");
         let value = format!("a record of {topic}");
@@ -194,7 +195,8 @@ fn a_user_who_may_only_read_a_topic_searches_it_and_learns_nothing_else() {
 }
 
 fn forged_forms_are_refused(root: &Visitor, other_token: &str) {
-    let (path, token) = ("/topics/logs/delete", root.token());
+    let path = "/topics/logs/delete";
+    let token = root.token();
     let status =
         |visitor: &Visitor, token| visitor.post(path, token, &[("confirm", "logs")]).status;
     assert_eq!([status(root, ""), status(root, other_token)], [403, 403]);

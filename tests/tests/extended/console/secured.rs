@@ -18,9 +18,10 @@ fn sapwood(words: &str) {
 #[test]
 #[ignore = "slow: it starts three brokers with TLS"]
 fn a_user_reaches_all_brokers_of_a_secured_cluster_within_the_acls() {
-    let (dir, consoles) =
-        (tempfile::tempdir().expect("a directory"), HOSTS.map(|_| Visitor::of_free_port()));
-    let (folder, port) = (dir.path().join("safe"), free_port());
+    let dir = tempfile::tempdir().expect("a directory");
+    let consoles = HOSTS.map(|_| Visitor::of_free_port());
+    let folder = dir.path().join("safe");
+    let port = free_port();
     let hosts = HOSTS.join(" --host ");
     sapwood(&format!("server secure {} --port {port} --host {hosts}", text(&folder)));
     let _brokers = thread::scope(|scope| {

@@ -119,7 +119,8 @@ async fn the_broker_refuses_a_purge_without_the_permission() {
     pipeline.run("acl create --allow ada --operation read --topic secret");
     pipeline.run("topic delete secret -y");
     let id = TopicId(pipeline.client().admin().deleted_topics().await.expect("a list")[0].id);
-    let (address, mut settings) = (pipeline.0.properties().scram_address(), Settings::default());
+    let address = pipeline.0.properties().scram_address();
+    let mut settings = Settings::default();
     for line in login(address, "SCRAM-SHA-256", "ada", "ada-password") {
         let (key, value) = line.split_once('=').expect("a setting");
         settings.set(key, value).expect("a valid setting");

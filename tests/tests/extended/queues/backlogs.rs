@@ -12,7 +12,8 @@ async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash(
     .await;
     let pair = [i64::MAX, 0].map(|at| Record::new(name(TOPIC), "").header("at", at.to_string()));
     (0..90).for_each(|_| queue.write_batch(pair.iter().cycle().take(2_000).cloned()));
-    let (mut ada, mut accepted) = (queue.join("ada"), 0);
+    let mut ada = queue.join("ada");
+    let mut accepted = 0;
     while accepted < 90_000 {
         let offsets = ada.take_offsets(2_000);
         accepted += offsets.len();

@@ -116,7 +116,8 @@ async fn a_backoff_follows_every_kind_of_failure() {
     for fail in failures {
         let queue = Queue::start(&[("share.redelivery.backoff.ms", "600000")]).await;
         queue.write(1);
-        let (mut ada, mut bob) = (queue.join("ada"), queue.join("bob"));
+        let mut ada = queue.join("ada");
+        let mut bob = queue.join("bob");
         ada.take(1);
         bob.assert_idle();
         let _ada = fail(ada);
@@ -134,7 +135,8 @@ async fn a_load_does_not_read_the_finished_records() {
     queue.write_batch([job(&(wait::wall_ms() + 3_600_000).to_string())]);
     // The leader counts each malformed header that it reads.
     (0..40).for_each(|_| queue.write_batch(std::iter::repeat_n(job("noon"), 500)));
-    let (mut ada, mut end) = (queue.join("ada"), 1);
+    let mut ada = queue.join("ada");
+    let mut end = 1;
     while end <= 20_000 {
         let start = end;
         end += ada.take(500).len() as i64;

@@ -97,10 +97,8 @@ async fn compacted_records_do_not_become_dead_letters() {
 
 #[tokio::test]
 async fn the_copy_of_a_link_gets_no_dead_letters() {
-    let (source, queue) = (
-        Sapwood::start().expect("a source"),
-        Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS)]).await,
-    );
+    let source = Sapwood::start().expect("a source");
+    let queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS)]).await;
     let letters = NewTopic::new(LETTERS).config("errors.deadletterqueue.group.enable", "true");
     TestClient::to(source.address()).create(letters).await.expect("a topic");
     let link = LinkSpec {
@@ -190,7 +188,8 @@ async fn a_damaged_leader_delivers_only_intact_records() {
     let (_, mut consumer) = fill(&cluster, "--replica-assignment 1:2:3", 100_000).await;
     let segment = cluster.brokers[0].properties().log_dir().join("jobs-0/00000000000000000000.log");
     overwrite(&segment, 500_000, b"damage");
-    let (mut seen, began) = (BTreeSet::new(), wait::now());
+    let mut seen = BTreeSet::new();
+    let began = wait::now();
     while seen.len() < 100_000 {
         assert!(began.elapsed() < 2 * LIMIT, "{} records", seen.len());
         for delivery in consumer.poll(Duration::from_secs(1)).await.expect("records") {
@@ -241,7 +240,8 @@ async fn nothing_is_confirmed_or_used_up_while_the_state_is_offline() {
 async fn no_record_is_skipped_or_repeated_while_each_broker_is_killed() {
     let mut cluster = Cluster::start_with(3, short_timeouts).expect("a cluster");
     let (_, mut consumer) = fill(&cluster, "-p 3 -r 3", 4_000).await;
-    let (mut seen, mut confirmed) = (BTreeSet::new(), BTreeSet::new());
+    let mut seen = BTreeSet::new();
+    let mut confirmed = BTreeSet::new();
     for (round, wanted) in [1_000, 2_000, 3_000, 4_000].into_iter().enumerate() {
         let began = wait::now();
         while seen.len() < wanted {

@@ -90,7 +90,8 @@ impl Scene {
     /// Waits until broker 2 leads, and checks the first records that it delivers. Its high watermark may be behind at first.
     async fn assert_after_the_move(&self, expected: &[(i64, i16)]) {
         self.await_move().await;
-        let (mut bob, mut all) = (self.bob_at(2), Vec::new());
+        let mut bob = self.bob_at(2);
+        let mut all = Vec::new();
         let has_enough = || {
             let response = bob.fetch(9, 1_000);
             if results(&response).any(|it| !it.acquired_records.is_empty()) {

@@ -63,7 +63,8 @@ async fn brokers_that_register_at_once_agree_on_all_ids_while_the_leader_is_kill
 #[tokio::test]
 async fn one_of_two_versions_that_contradict_each_other_is_rejected() {
     let (_cluster, apis) = cluster_with("--replica-assignment 1:2:3");
-    let (number, text) = (record("a", "int"), record("a", "string"));
+    let number = record("a", "int");
+    let text = record("a", "string");
     for round in 0..20 {
         let subject = format!("s{round}");
         let (first, second) =
@@ -115,7 +116,8 @@ async fn an_idle_broker_notices_a_deletion_whose_tombstone_is_gone() {
 #[tokio::test]
 async fn known_schemas_are_served_without_a_leader_and_an_unclean_election_skips_ids() {
     let (mut cluster, apis) = cluster_with("--replica-assignment 1:2 -c min.insync.replicas=1");
-    let (kept, api) = (record("kept", "int"), &apis[2]);
+    let kept = record("kept", "int");
+    let api = &apis[2];
     let kept_id = api.register("kept", &kept).await.expect("an id");
     cluster.brokers[1].kill();
     let lost = api.register("lost", &record("lost", "int")).await.expect("an id");
@@ -138,7 +140,8 @@ async fn known_schemas_are_served_without_a_leader_and_an_unclean_election_skips
 
 #[tokio::test]
 async fn a_restored_cluster_has_the_schemas_of_its_backup_and_skips_ids_once() {
-    let (folder, schema) = (Folder::create(), record("kept", "int"));
+    let folder = Folder::create();
+    let schema = record("kept", "int");
     let broker = Sapwood::start_with(|properties| {
         folder.configure(properties);
         enable(properties);

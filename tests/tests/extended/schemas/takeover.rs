@@ -145,8 +145,10 @@ async fn an_unreadable_record_stops_changes_until_an_operator_accepts_it() {
 
 #[tokio::test]
 async fn a_copy_answers_for_known_schemas_and_takes_new_ones_after_the_switch() {
-    let ((old, source), (new, api)) = (start(), start());
-    let (first, second) = (record("first", "int"), record("second", "int"));
+    let (old, source) = start();
+    let (new, api) = start();
+    let first = record("first", "int");
+    let second = record("second", "int");
     let first_id = source.register("first", &first).await.expect("an id");
     run(&new, &format!("link create old --source {}", old.address()));
     let second_id = source.register("second", &second).await.expect("an id");

@@ -40,7 +40,8 @@ fn every_api_that_takes_a_pattern_refuses_costly_ones() {
 
 #[test]
 fn partial_logins_do_not_delay_the_requests_of_other_clients() {
-    let (mut address, http) = (String::new(), format!("127.0.0.1:{}", free_port()));
+    let mut address = String::new();
+    let http = format!("127.0.0.1:{}", free_port());
     let broker = Sapwood::start_with(|properties| {
         address = add(properties, "SASL_PLAINTEXT");
         properties
@@ -95,7 +96,8 @@ fn delegation_tokens_are_limited_per_owner_and_found_by_their_secrets() {
         let request = ExpireDelegationTokenRequest::default().with_expiry_time_period_ms(-1);
         ErrorCode::from_code(client.call(2, &request.with_hmac(secret.clone())).error_code)
     };
-    let (create, refused) = (CreateDelegationTokenRequest::default(), ErrorCode::PolicyViolation);
+    let create = CreateDelegationTokenRequest::default();
+    let refused = ErrorCode::PolicyViolation;
     let [first, second, third] = [(); 3].map(|()| ada.call(2, &create));
     assert_eq!([first.error_code, second.error_code, third.error_code], [0, 0, refused.code()]);
     assert_eq!(bob.call(2, &create).error_code, 0, "each owner has its own limit");
@@ -132,7 +134,8 @@ fn long_group_ids_are_refused_and_pending_member_ids_create_no_group() {
         client.call(5, &join.with_group_id(id(1_025))).error_code,
         client.call(1, &member("").with_group_id(id(1_025))).error_code,
     ];
-    let (pending, invalid) = (ErrorCode::MemberIdRequired, ErrorCode::InvalidGroupId);
+    let pending = ErrorCode::MemberIdRequired;
+    let invalid = ErrorCode::InvalidGroupId;
     assert_eq!(errors, [pending, invalid, invalid].map(ErrorCode::code));
     let listed = client.call(4, &ListGroupsRequest::default()).groups;
     assert_eq!(listed.iter().map(|group| group.group_id.as_str()).collect::<Vec<_>>(), ["real"]);

@@ -25,7 +25,8 @@ struct Stage {
 
 impl Stage {
     fn set() -> Self {
-        let (dir, mut guarded) = (TempDir::new().expect("a directory"), String::new());
+        let dir = TempDir::new().expect("a directory");
+        let mut guarded = String::new();
         let broker = Sapwood::start_with(|properties| {
             guarded = add_logins(properties);
             properties
@@ -93,7 +94,8 @@ fn the_id_of_one_topic_does_not_authorize_deleting_another() {
 #[test]
 fn a_fetch_session_belongs_to_the_principal_that_created_it() {
     let stage = Stage::set();
-    let (mut ada, mut bob) = (stage.user("ada"), stage.user("bob"));
+    let mut ada = stage.user("ada");
+    let mut bob = stage.user("bob");
     let ids = [(); 3].map(|()| ada.call(11, &fetch(&["logs"])).session_id);
     assert!(
         !ids.contains(&0) && ids[1].wrapping_sub(ids[0]) != ids[2].wrapping_sub(ids[1]),

@@ -41,7 +41,8 @@ fn is_healthy(folder: &Path, trusted: &str) -> bool {
 #[test]
 fn certificates_and_their_authority_are_replaced_one_host_at_a_time() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     let secure = |flags: &str| sapwood(&format!("server secure {} {flags}", text(folder)));
     let read = |name: &str| fs::read_to_string(folder.join(name)).expect(name);
     let await_health = |trusted: &str| {
@@ -60,7 +61,8 @@ fn certificates_and_their_authority_are_replaced_one_host_at_a_time() {
     for step in
         ["renew", "replace-authority add", "replace-authority switch", "replace-authority retire"]
     {
-        let (trusted, certificate) = (read("ca.pem"), read("127.0.0.22.pem"));
+        let trusted = read("ca.pem");
+        let certificate = read("127.0.0.22.pem");
         secure(&format!("--{step}"));
         assert!(trusted != read("ca.pem") || certificate != read("127.0.0.22.pem"), "{step}");
         // A restart makes the only host with the new files connect to the others anew. The client has the old files too.

@@ -10,7 +10,8 @@ use super::LIMIT;
 fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
     const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     sapwood(&format!(
         "server secure {} --port {port} --host {}",
         text(folder),
@@ -61,7 +62,8 @@ fn the_brokers_change_their_own_password_and_doctor_names_a_step_that_was_skippe
     const HOSTS: [&str; 3] = ["127.0.0.12", "127.0.0.13", "127.0.0.14"];
     const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (&dir.path().join("safe"), free_port());
+    let folder = &dir.path().join("safe");
+    let port = free_port();
     sapwood(&format!(
         "server secure {} --port {port} --host {}",
         text(folder),
@@ -85,8 +87,8 @@ fn the_brokers_change_their_own_password_and_doctor_names_a_step_that_was_skippe
         };
         broker.restart_with(change).expect("it starts");
     };
-    let (login, entry) =
-        (format!(r#"username="broker" password="{old}""#), format!(r#" user_broker="{old}""#));
+    let login = format!(r#"username="broker" password="{old}""#);
+    let entry = format!(r#" user_broker="{old}""#);
     let new_login = r#"username="broker2" password="new""#;
 
     step(&mut brokers[2], &[(&login, new_login)]);

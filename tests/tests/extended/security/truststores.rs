@@ -40,13 +40,15 @@ fn start(own: &Peer, truststore: &[u8]) -> (Sapwood, String) {
 }
 
 fn connects(address: &str, trusted: &Peer, client: &Peer) -> bool {
-    let (trusted, own) = (trusted.pem(), client.pem());
+    let trusted = trusted.pem();
+    let own = client.pem();
     list(address, &[("ssl.ca.location", &trusted), ("ssl.keystore.location", &own)]).code == Some(0)
 }
 
 #[test]
 fn a_key_in_a_truststore_admits_only_its_own_certificate() {
-    let (authority, trusted) = (Peer::authority("ours"), Peer::authority("trusted"));
+    let authority = Peer::authority("ours");
+    let trusted = Peer::authority("trusted");
     let [own, second, other] = ["own", "second", "other"].map(|name| authority.sign(name));
     let entries = Store { keys: vec![&own, &second], trusted: vec![&trusted] };
     for store in [entries.pkcs12(), entries.jks()] {
@@ -65,7 +67,8 @@ fn a_key_in_a_truststore_admits_only_its_own_certificate() {
 
 #[test]
 fn a_trusted_certificate_needs_no_authority_on_either_side() {
-    let (authority, client) = (Peer::authority("ours"), Peer::authority("self-signed"));
+    let authority = Peer::authority("ours");
+    let client = Peer::authority("self-signed");
     let own = authority.sign("own");
     let (_broker, address) = start(&own, client.certificate.pem().as_bytes());
     assert!(connects(&address, &own, &client));

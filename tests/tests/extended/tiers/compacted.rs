@@ -93,7 +93,9 @@ fn has_value(keys: &Keys, key: &str) -> bool {
 
 /// Reads the store as a restore does. Returns `None` unless its remote segments are one sequence from the start of the log.
 fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
-    let (mut names, mut keys, mut end) = (folder.remote_segment_names(), Keys::new(), Offset::ZERO);
+    let mut names = folder.remote_segment_names();
+    let mut keys = Keys::new();
+    let mut end = Offset::ZERO;
     // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller remote segment counts.
     names.sort_by_key(|it| {
         (it.remote_segment.first, it.remote_segment.end, it.remote_segment.bytes)
@@ -133,7 +135,8 @@ fn await_store(
 async fn a_tombstone_stays_until_the_store_has_it() {
     let folder = Folder::create();
     let tiered = start(&folder).await;
-    let (log, away) = (&tiered.log, folder.root().with_file_name("away"));
+    let log = &tiered.log;
+    let away = folder.root().with_file_name("away");
     fs::rename(folder.root(), &away).expect("the store goes away");
     delete(log, "gone").await;
     let deleted = Offset(log.offset(LATEST));
@@ -176,7 +179,8 @@ async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let first = folder.remote_segments()[0].epoch_range;
-    let (log, count) = (&tiered.log, 4 * SEGMENT_RECORDS);
+    let log = &tiered.log;
+    let count = 4 * SEGMENT_RECORDS;
     fill(log, count, count).await;
     await_store(&folder, |_, keys| has_value(keys, "filler-4000"));
 

@@ -57,7 +57,8 @@ async fn a_new_replica_copies_only_the_incremental_segment_and_serves_the_histor
     log.create_with_history("--replica-assignment 1:2 -c min.insync.replicas=1");
     log.write(HISTORY..END);
 
-    let (client, topic) = (log.client(), Log::topic());
+    let client = log.client();
+    let topic = Log::topic();
     let moves = [(partition(&topic, 0), nodes(&[1, 3]))];
     client.admin().reassign(&moves).await.expect("the move begins");
     until(&client, &topic, |_, isr| isr.len() == 2 && isr.contains(&NodeId(3))).await;
@@ -85,7 +86,8 @@ async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_tr
     let folder = Folder::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     let names = folder.remote_segment_names();
-    let (missing, damaged) = (names[2], names[5]);
+    let missing = names[2];
+    let damaged = names[5];
     fs::remove_file(folder.root().join(missing.key())).expect("the remote segment is removed");
     overwrite(&folder.root().join(damaged.key()), 100, b"damage");
 
@@ -113,7 +115,8 @@ async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_tr
 async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
     let folder = Folder::create();
     let tiered = Tiered::with_history(&folder);
-    let (log, away) = (&tiered.log, folder.root().with_file_name("away"));
+    let log = &tiered.log;
+    let away = folder.root().with_file_name("away");
     fs::rename(folder.root(), &away).expect("the store goes away");
     log.write(HISTORY..2 * HISTORY);
     log.run("topic alter logs -c local.retention.ms=1");

@@ -47,8 +47,8 @@ async fn uploads_continue_during_and_after_a_move_between_disks() {
     let disks = TwoDisks { dirs: dirs(broker.properties().dir()), broker };
     log.create_with_history("-p 1");
     log.write(HISTORY..END);
-    let (of, to) =
-        (partition(&Log::topic(), 0), usize::from(disks.dirs[0].join("logs-0").exists()));
+    let of = partition(&Log::topic(), 0);
+    let to = usize::from(disks.dirs[0].join("logs-0").exists());
     disks.throttle(ConfigChange::Set("1".into())).await;
     assert_eq!(disks.start_move(&of, &disks.dirs[to]).await, None);
 
@@ -90,8 +90,10 @@ async fn a_storage_quota_counts_only_local_bytes() {
 #[tokio::test]
 async fn a_link_copies_from_store_to_store_and_the_copy_outlives_its_source() {
     let folders = [Folder::create(), Folder::create()];
-    let (mut source, here) = (Tiered::with_history(&folders[0]), Tiered::start(&folders[1]));
-    let (log, bootstrap) = (&here.log, source.broker.address().to_string());
+    let mut source = Tiered::with_history(&folders[0]);
+    let here = Tiered::start(&folders[1]);
+    let log = &here.log;
+    let bootstrap = source.broker.address().to_string();
     let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
     log.client().admin().create_link(spec).await.expect("the link is created");
     // The copy has the tiering of its source, and its local retention runs.

@@ -72,7 +72,8 @@ async fn read_committed_skips_aborted_transactions_that_span_runs_and_stops_at_o
     const LAST_MARKER: i64 = 4_102;
     let folder = Folder::create();
     let mut tiered = Tiered::start(&folder);
-    let (log, client) = (&tiered.log, tiered.log.client());
+    let log = &tiered.log;
+    let client = tiered.log.client();
     log.create("-p 1 -c remote.storage.enable=true -c segment.bytes=1048576");
     let record = |offset| Record::new(Log::topic(), value_of(offset));
     let aborted = client.leave_open("aborted", record(0)).await.expect("a transaction");
@@ -114,9 +115,11 @@ async fn a_share_group_gets_each_record_of_the_history_once() {
     let folder = Folder::create();
     let tiered = Tiered::with_local_retention(&folder);
     tiered.log.run("group config set workers share.auto.offset.reset=earliest");
-    let (cluster, options) = (tiered.log.client().cluster(), ShareOptions::in_group("workers"));
+    let cluster = tiered.log.client().cluster();
+    let options = ShareOptions::in_group("workers");
     let mut consumer = ShareConsumer::new(&cluster, options, vec![Log::topic()]);
-    let (mut next, began) = (0, wait::now());
+    let mut next = 0;
+    let began = wait::now();
     while next < END {
         assert!(began.elapsed() < LIMIT, "the group is stuck at {next}");
         for delivery in consumer.poll(Duration::from_secs(1)).await.expect("records") {

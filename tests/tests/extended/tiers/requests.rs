@@ -37,7 +37,8 @@ async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_not
     // An empty backup announces the cluster, and a consistent one follows.
     let is_ready = || (requests(&tiered)[0] == 2 && folder.backups().len() == 1).then_some(());
     wait::until("the first backups", LIMIT, is_ready).expect("the store is confirmed");
-    let (log, mut counted) = (&tiered.log, requests(&tiered));
+    let log = &tiered.log;
+    let mut counted = requests(&tiered);
 
     // Each step allows for the periodic listing of the backups.
     log.run("topic create idle -p 20 -c remote.storage.enable=true -c local.retention.ms=1");
@@ -86,7 +87,8 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
     let mut backup_generation = settle();
 
     for partitions in [1, PARTITIONS, 0] {
-        let (began, mut counted) = (wait::now(), requests(&tiered));
+        let began = wait::now();
+        let mut counted = requests(&tiered);
         let records = partitions_of(&Log::topic(), partitions)
             .map(|of| Record::new(of.topic, "x").partition(of.partition));
         if partitions > 0 {

@@ -45,7 +45,8 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
 async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
     let folder = Folder::create();
     let tiered = Tiered::with_local_retention(&folder);
-    let (log, disable) = (&tiered.log, "topic alter logs -c remote.storage.enable=false");
+    let log = &tiered.log;
+    let disable = "topic alter logs -c remote.storage.enable=false";
     assert_refused(log, disable, "remote.log.delete.on.disable");
     assert_refused(log, "topic alter logs -c remote.backup.enable=false", "remote.backup.enable");
     assert_refused(log, "topic alter logs -c cleanup.policy=compact", "cleanup.policy");

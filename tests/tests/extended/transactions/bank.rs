@@ -73,7 +73,8 @@ async fn transfer(
     rng: &mut StdRng,
     bank: &Bank,
 ) -> Result<(), Error> {
-    let (coins, from) = (rng.random_range(1..100), rng.random_range(0..ACCOUNTS));
+    let coins = rng.random_range(1..100);
+    let from = rng.random_range(0..ACCOUNTS);
     let to = (from + rng.random_range(1..ACCOUNTS)) % ACCOUNTS;
     producer.begin_transaction()?;
     for (account, change) in [(from, -coins), (to, coins)] {
@@ -108,7 +109,8 @@ fn text(bytes: Option<&[u8]>) -> String {
 /// Reads the ledger while it is being written, and must not see a transfer before its commit was requested. This rules out cycles of
 /// transactions in which each one has read what another one wrote.
 async fn watch(client: TestClient, ledger: TopicName, bank: Arc<Bank>) -> usize {
-    let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
+    let reset = Some(OffsetAt::Start);
+    let isolation = Isolation::ReadCommitted;
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(client.cluster(), options);
     consumer.assign(partitions_of(&ledger, ACCOUNTS));

@@ -114,14 +114,16 @@ fn a_write_does_not_wait_for_the_transaction_of_another_tenant() {
     ] {
         run_sapwood(&cluster.bootstrap(), words).expect(words);
     }
-    let (leader, coordinator) = (cluster.brokers[0].address(), cluster.brokers[1].address());
+    let leader = cluster.brokers[0].address();
+    let coordinator = cluster.brokers[1].address();
     let ids = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"].into_iter();
     let mut producers = ids
         .map(|id| (id, RawProducer::connect(leader, id, "one")))
         .filter(|(_, one)| one.coordinator_at() == coordinator);
     let (_, mut stuck) = producers.next().expect("broker 2 coordinates an id");
     let (id, mut free) = producers.next().expect("broker 2 coordinates another id");
-    let (teller, hers) = (stuck.init(60_000), free.init(60_000));
+    let teller = stuck.init(60_000);
+    let hers = free.init(60_000);
     let is_added = || (stuck.add_partition_of(teller, "lost") == ErrorCode::None).then_some(());
     wait::until("the topic to be known", LIMIT, is_added).expect("in time");
     let address = logins.get().expect("a listener").parse().expect("an address");

@@ -21,7 +21,8 @@ async fn doctor_warns_of_sustained_growth_that_fills_the_disk_but_not_of_a_burst
         properties.set("log.retention.check.interval.ms", "10");
     })
     .expect("a broker");
-    let (at, client) = (broker.address().to_string(), TestClient::to(broker.address()));
+    let at = broker.address().to_string();
+    let client = TestClient::to(broker.address());
     let topic = client.create(NewTopic::new("logs").partitions(1)).await.expect("a topic");
     let mut seconds = 0;
     let mut ten_minutes = async |megabytes: usize| {

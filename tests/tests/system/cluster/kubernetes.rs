@@ -226,8 +226,8 @@ fn helm_explains_mistakes_and_a_new_installation_keeps_the_credentials() {
     node.shell(&format!("echo hello | {}", sapwood("topic produce orders")));
     node.eventually("kubectl logs billing | grep hello");
 
-    let (invalid, before) =
-        (format!(r"{install} --set 'config.log\.retention\.hours=abc'"), pod_ids(&node));
+    let invalid = format!(r"{install} --set 'config.log\.retention\.hours=abc'");
+    let before = pod_ids(&node);
     node.refuses(&invalid, "log.retention.hours=abc");
     assert_eq!(pod_ids(&node), before);
     node.refuses(&format!("{invalid},hooks.preUpgrade=false"), "cannot start with these values");
@@ -255,7 +255,8 @@ impl Release {
         let hosts =
             ["*.sapwood-brokers.default.svc.cluster.local", "sapwood", "*.outside.test", mark];
         let both = self.authority.sign("brokers", &hosts).expect("a certificate");
-        let (both, authority) = (both.display(), self.authority.certificate());
+        let both = both.display();
+        let authority = self.authority.certificate();
         self.kubernetes.shell(&format!(
             "openssl pkey -in {both} -out tls.key; openssl x509 -in {both} -out tls.crt
              kubectl create secret generic certificate --from-file tls.key --from-file tls.crt --from-file ca.crt={} \
@@ -265,12 +266,11 @@ impl Release {
     }
 
     fn write_and_read_everything(&self) {
-        let (first, last) = (self.written.get() + 1, self.written.get() + 200);
+        let first = self.written.get() + 1;
+        let last = self.written.get() + 200;
         self.written.set(last);
-        let (produce, consume) = (
-            as_ada("topic produce orders -k :"),
-            as_ada("topic consume orders -o start -e -f '%v\\n'"),
-        );
+        let produce = as_ada("topic produce orders -k :");
+        let consume = as_ada("topic consume orders -o start -e -f '%v\\n'");
         self.kubernetes.shell(&format!("seq {first} {last} | sed 's/.*/&:&/' | {produce}"));
         self.kubernetes.shell(&format!("diff <(seq {last}) <({consume} < /dev/null | sort -n)"));
     }

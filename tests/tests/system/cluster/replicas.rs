@@ -272,7 +272,8 @@ async fn a_broker_that_the_others_cannot_reach_does_not_lead() {
             properties.set("advertised.listeners", &format!("PLAINTEXT://{address}"));
         }
     };
-    let (right, wrong) = (cluster.brokers[2].address(), format!("127.0.0.1:{}", free_port()));
+    let right = cluster.brokers[2].address();
+    let wrong = format!("127.0.0.1:{}", free_port());
     cluster.brokers[2].stop().expect("a clean shutdown");
     cluster.brokers[2].restart_with(advertise(wrong)).expect("the broker restarts");
     let topic = create(&client, 1, &[3, 1, 2], 2).await;

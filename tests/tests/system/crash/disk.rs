@@ -58,7 +58,8 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
     let refused: JoinSet<_> = (0..16)
         .map(|_| {
             let producer = TestClient::to(broker.address()).producer(options.clone());
-            let (producer, record) = (producer.expect("a producer"), to(failing));
+            let producer = producer.expect("a producer");
+            let record = to(failing);
             async move { producer.write(record).await.expect_err("the write fails") }
         })
         .collect();

@@ -29,7 +29,8 @@ async fn survives_power_cuts(file_system: &str, cuts: usize) {
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let topic = NewTopic::new("logs").partitions(PARTITIONS).config("segment.bytes", "1048576");
     let topic = TestClient::to(broker.address()).create(topic).await.expect("the topic");
-    let (mut numbers, mut acknowledged) = (0_usize.., BTreeMap::new());
+    let mut numbers = 0_usize..;
+    let mut acknowledged = BTreeMap::new();
     for cut in 0..cuts {
         let client = TestClient::to(broker.address());
         let producer = client.producer(ProducerOptions::default()).expect("a producer");
@@ -70,7 +71,8 @@ fn cut_during_replay(disk: &mut LoopFs, broker: &Sapwood) {
     let data = broker.properties().log_dir();
     let changed = |index| data.join(format!("logs-{index}")).metadata().ok()?.modified().ok();
     let last_change = || (0..PARTITIONS).filter_map(changed).max();
-    let (before, began) = (last_change(), wait::now());
+    let before = last_change();
+    let began = wait::now();
     let command = Command::new(binary().expect("the binary"));
     let mut child = Sapwood::launch(broker.properties(), command).expect("the broker starts");
     while last_change() == before {
@@ -97,8 +99,8 @@ async fn many_partitions_survive_a_hundred_power_cuts_on_ext4_and_xfs() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_can_be_read_after_a_power_cut_on_a_full_disk() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut disk, mut properties) =
-        (LoopFs::mount(256).expect("a disk"), Properties::alone(dir.path()));
+    let mut disk = LoopFs::mount(256).expect("a disk");
+    let mut properties = Properties::alone(dir.path());
     properties.use_disk(&disk.path());
     let mut broker = Sapwood::start_from(properties).expect("a broker");
     let client = TestClient::to(broker.address());
@@ -127,15 +129,16 @@ async fn records_can_be_read_after_a_power_cut_on_a_full_disk() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn doctor_warns_while_the_disk_limits_the_producers() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (disk, mut properties) =
-        (LoopFs::mount(256).expect("a disk"), Properties::alone(dir.path()));
+    let disk = LoopFs::mount(256).expect("a disk");
+    let mut properties = Properties::alone(dir.path());
     properties.use_disk(&disk.path());
     let mut strace = Command::new("strace");
     strace.args(["-D", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync"]);
     strace.args(["-e", "inject=fdatasync:delay_exit=100000"]).arg(binary().expect("the binary"));
     let _broker = Sapwood::launch(&properties, strace).expect("the broker under strace");
     wait_until_serving(properties.address(), LIMIT).expect("the broker serves");
-    let (at, client) = (properties.address().to_string(), TestClient::to(properties.address()));
+    let at = properties.address().to_string();
+    let client = TestClient::to(properties.address());
     let topic = client.create(NewTopic::new("logs").partitions(1)).await.expect("a topic");
     let is_warned = || doctor(&at).iter().any(|row| row.contains("the disk limits the producers"));
     assert!(!is_warned());

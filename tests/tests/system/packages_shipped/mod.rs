@@ -85,7 +85,8 @@ fn the_container_image_accepts_kafkas_environment_variables() {
 #[ignore = "soak tier"]
 fn the_package_can_be_installed_upgraded_removed_and_purged() {
     let root = CleanRoot::create().expect("a clean Debian");
-    let (old, new) = (shipped("0.0.1"), shipped("0.0.2"));
+    let old = shipped("0.0.1");
+    let new = shipped("0.0.2");
     for (packages, name) in [(&old, "old.deb"), (&new, "new.deb")] {
         let deb = packages.deb().expect("the package's name");
         fs::copy(deb, root.path(&format!("var/{name}"))).expect("copy the package");
@@ -121,7 +122,8 @@ fn the_service_starts_with_the_files_of_server_secure() {
     let sh = |line: &str| root.sh(line).unwrap_or_else(|error| panic!("{line}: {error:#}"));
     sh("dpkg --install /var/new.deb");
     // Controllers use the port after the one for clients.
-    let (http, port) = (free_port(), free_port());
+    let http = free_port();
+    let port = free_port();
     sh(&format!(
         "sapwood server secure /etc/sapwood --host 127.0.0.8 --port {port} --http-port {http}"
     ));
@@ -166,8 +168,8 @@ fn the_broker_makes_no_system_call_that_the_unit_forbids() {
         assert!(Command::new(tool).arg("--help").output().is_ok(), "this test needs {tool}");
     }
     let dir = tempfile::tempdir().expect("a directory");
-    let (calls, properties) =
-        (dir.path().join("calls"), sapwood_tests::process::Properties::alone(dir.path()));
+    let calls = dir.path().join("calls");
+    let properties = sapwood_tests::process::Properties::alone(dir.path());
     let mut strace = Command::new("strace");
     strace.args(["-D", "-f", "-qq", "-o"]).arg(&calls).arg(binary());
     let mut broker = Sapwood::launch(&properties, strace).expect("sapwood starts");

@@ -46,7 +46,8 @@ fn sh(dir: &Path, script: &str) -> String {
 #[ignore = "soak tier"]
 fn a_release_is_complete_and_reproducible() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (foreign, out) = (foreign_program(dir.path()).expect("a program"), dir.path().join("out"));
+    let foreign = foreign_program(dir.path()).expect("a program");
+    let out = dir.path().join("out");
     let build = || {
         let mut release =
             release_command(binary().expect("the binary"), &foreign).expect("the tools");
@@ -132,8 +133,8 @@ fn json(path: &Path) -> Value {
 #[ignore = "soak tier"]
 fn mistakes_are_reported_before_anything_is_built() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (native, foreign) =
-        (binary().expect("the binary"), foreign_program(dir.path()).expect("a program"));
+    let native = binary().expect("the binary");
+    let foreign = foreign_program(dir.path()).expect("a program");
     let refusal = |mut release: Command| {
         let failed = ran("packaging/release", release.env("OUT", dir.path()), LIMIT);
         format!("{:#}", failed.expect_err("a refusal"))

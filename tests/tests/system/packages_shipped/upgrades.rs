@@ -45,7 +45,8 @@ fn with_packages(package: impl Fn(&Packages) -> PathBuf) -> Machine {
 fn upgrades(machine: &Machine, command: &str) {
     let upgrade = |is_restarted: bool| {
         let pid = || machine.sh("systemctl show --property MainPID --value sapwood");
-        let (before, output) = (pid(), machine.sh(command));
+        let before = pid();
+        let output = machine.sh(command);
         machine.sh("systemctl is-active sapwood");
         assert_eq!(pid() != before, is_restarted, "{output}");
         assert_eq!(output.contains(LEFT_RUNNING), !is_restarted, "{output}");

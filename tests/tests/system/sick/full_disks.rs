@@ -104,7 +104,8 @@ fn a_lower_retention_frees_the_full_disk_of_a_follower() {
 #[test]
 fn a_trim_names_the_offset_that_frees_a_full_disk() {
     let lab = Lab::start(1, |_, _| ()).expect("a lab");
-    let (probe, disk) = (Probe::via(&lab, Host(1)), &lab.machines[0].disk);
+    let probe = Probe::via(&lab, Host(1));
+    let disk = &lab.machines[0].disk;
     probe.create(TOPIC, 1, &[Host(1)]);
     let record = requests::produce(TOPIC, 0, "old", RECORD_BYTES);
     for _ in 0..120 {

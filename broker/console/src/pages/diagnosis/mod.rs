@@ -260,7 +260,8 @@ impl<'a> Diagnosis<'a> {
         advice: &str,
         details: &str,
     ) {
-        let (advice, details) = (advice.to_owned(), details.to_owned());
+        let advice = advice.to_owned();
+        let details = details.to_owned();
         self.findings.push(Finding { severity, cause, effects, advice, details });
     }
 }

@@ -234,7 +234,10 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
         for &(id, epoch) in reports {
             stage.call(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
         }
-        let (id, want_fence, want_shut_down, read_only) = (NodeId(1), false, false, false);
+        let id = NodeId(1);
+        let want_fence = false;
+        let want_shut_down = false;
+        let read_only = false;
         let beat = Heartbeat {
             id,
             epoch: 1,

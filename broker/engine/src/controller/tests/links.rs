@@ -204,7 +204,8 @@ fn the_epoch_of_the_schemas_jumps_only_if_their_link_is_finished_without_a_switc
 fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
     let mut harness = with_link();
     copy(&mut harness, orders(1, &[]));
-    let (key, quota) = (QuotaKey::Produced, Some(Quota::new(1.0)));
+    let key = QuotaKey::Produced;
+    let quota = Some(Quota::new(1.0));
     let entity = |name: &str| QuotaEntity::Topic(EntityName::Name(name.into()));
     let entities = vec![QuotaChange { entity: entity("local"), quotas: vec![(key, quota)] }];
     harness.call(AlterQuotas { entities, validate_only: false }).remove(0).expect("set");

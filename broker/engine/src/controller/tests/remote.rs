@@ -80,8 +80,10 @@ fn configure(harness: &mut Harness, keys: &[&str]) -> Result<(), ApiError> {
 #[test]
 fn repeated_late_and_deposed_proposals_write_no_record() {
     let mut harness = with_topic();
-    let (first, second) = (propose(&mut harness, 0, (0, 10)), propose(&mut harness, 5, (0, 20)));
-    let (deposed, written) = (proposal(&harness, 25, (0, 30)), harness.log.len());
+    let first = propose(&mut harness, 0, (0, 10));
+    let second = propose(&mut harness, 5, (0, 20));
+    let deposed = proposal(&harness, 25, (0, 30));
+    let written = harness.log.len();
     submit(&mut harness, second);
     submit(&mut harness, first);
     begin_epoch(&mut harness);
@@ -177,7 +179,8 @@ fn the_feature_is_required_and_stays_enabled_once_it_is_used() {
 #[test]
 fn generations_ascend_across_own_and_claimed_series() {
     let mut harness = with_topic();
-    let ([own, foreign], time) = ([1, 2].map(Uuid::from_u128), TimestampMs(0));
+    let [own, foreign] = [1, 2].map(Uuid::from_u128);
+    let time = TimestampMs(0);
     assert_eq!(harness.call(BeginBackup { series: own, time }).expect("begun"), 1);
     let backups = vec![(foreign, 7), (foreign, 5)];
     harness.call(ClaimBackups { backups, time }).expect("claimed");

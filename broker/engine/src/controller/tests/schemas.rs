@@ -54,7 +54,8 @@ fn lose_replica(harness: &mut Harness, id: NodeId) {
 }
 
 fn elect_unclean(harness: &mut Harness, only_if_enabled: bool) -> Result<(), ApiError> {
-    let (partition, replicas) = (PartitionIndex(0), nodes(&[1, 2]));
+    let partition = PartitionIndex(0);
+    let replicas = nodes(&[1, 2]);
     let partitions = vec![UncleanElection { topic: NAME.into(), partition, replicas }];
     harness.call(UncleanElections { partitions, only_if_enabled }).remove(0).outcome
 }

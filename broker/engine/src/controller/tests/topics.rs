@@ -231,7 +231,8 @@ fn automatic_balancing_is_refused_if_its_plan_is_out_of_date() {
     stage.create("logs", 2, 1);
     stage.call(registration(2, false)).expect("registered");
     let mut balance = |partition, before| {
-        let (topic, replicas) = ("logs".into(), Some(nodes(&[2])));
+        let topic = "logs".into();
+        let replicas = Some(nodes(&[2]));
         let reassign = Reassign { topic, partition: PartitionIndex(partition), replicas };
         stage.call(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
     };

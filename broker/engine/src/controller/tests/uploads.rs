@@ -155,8 +155,9 @@ impl World {
     }
 
     fn read_metadata(&mut self, who: usize) {
-        let (epoch, remote, is_new) =
-            (epoch(&self.harness), self.remote(), !self.has_current_leader());
+        let epoch = epoch(&self.harness);
+        let remote = self.remote();
+        let is_new = !self.has_current_leader();
         let replica = &mut self.replicas[who];
         if who != self.leader {
             return replica.follow(NodeId(2), epoch);
@@ -190,8 +191,10 @@ impl World {
         if !self.has_current_leader() {
             return;
         }
-        let (leader, epoch) = (&self.replicas[self.leader], epoch(&self.harness));
-        let (start, end) = (leader.offsets().local_start, leader.offsets().end.plus(-lacking));
+        let leader = &self.replicas[self.leader];
+        let epoch = epoch(&self.harness);
+        let start = leader.offsets().local_start;
+        let end = leader.offsets().end.plus(-lacking);
         let records = read(leader, start..end);
         let records = Vec::from_iter(records.iter().flat_map(|batch| batch.bytes().to_vec()));
         let mut follower = empty_replica();
@@ -234,7 +237,8 @@ impl World {
     fn propose(&mut self, who: usize) {
         let replica = &self.replicas[who];
         if let (Ok(leader), Some(update)) = (replica.leader(), replica.remote_update()) {
-            let (leader_epoch, update) = (leader.epoch(), Some(update));
+            let leader_epoch = leader.epoch();
+            let update = Some(update);
             self.proposals.push(RemoteProposal { partition: KEY, leader_epoch, update });
         }
     }
@@ -249,7 +253,8 @@ impl World {
         let replica = &self.replicas[who];
         if let (Ok(leader), Some(tier)) = (replica.leader(), replica.tier()) {
             let remote_segments = self.store.values().map(|put| put.name.remote_segment).collect();
-            let (epoch, as_of) = (leader.epoch(), tier.log().end());
+            let epoch = leader.epoch();
+            let as_of = tier.log().end();
             self.listings.push(Listing { replica: who, epoch, as_of, remote_segments });
         }
     }
@@ -285,7 +290,8 @@ impl World {
 
     /// Checks that the store has all records of the epoch ranges, and that a record which has counted stays until it is deleted.
     fn check_store(&mut self) {
-        let (seed, remote) = (self.seed, self.remote().unwrap_or_default());
+        let seed = self.seed;
+        let remote = self.remote().unwrap_or_default();
         assert!((self.start..=self.deleted).contains(&remote.start), "seed {seed}: {remote:?}");
         self.start = remote.start;
         let remote_segments =
@@ -309,8 +315,10 @@ impl World {
         if !self.has_current_leader() {
             return;
         }
-        let (seed, leader) = (self.seed, &self.replicas[self.leader]);
-        let (offsets, end) = (leader.offsets(), self.remote().unwrap_or_default().end());
+        let seed = self.seed;
+        let leader = &self.replicas[self.leader];
+        let offsets = leader.offsets();
+        let end = self.remote().unwrap_or_default().end();
         assert!(offsets.start <= self.deleted && offsets.end >= end, "seed {seed}: {offsets:?}");
         for batch in read(leader, offsets.local_start.max(self.deleted)..end) {
             let counted = self.counted.get(&batch.header().base_offset);

@@ -363,7 +363,8 @@ mod tests {
     fn one_pass_levels_members_with_long_ranges() {
         let racks = vec![BTreeSet::new(); 600];
         let shares = run_assignor(range, &[1, 1, 0], &[(topic(0), racks.clone())].into(), &[]);
-        let (id, topics) = (MemberId::new("member"), BTreeSet::from([topic(0)]));
+        let id = MemberId::new("member");
+        let topics = BTreeSet::from([topic(0)]);
         let subscribers = [(); 3].map(|()| Subscriber {
             id: &id,
             instance_id: None,

@@ -78,7 +78,8 @@ impl ConsumerGroup {
     /// Returns the state of the group.
     pub fn state(&self) -> ConsumerGroupState {
         let is_reconciled = |id: &MemberId| {
-            let (current, target) = (self.current.get(id), self.targets.get(id));
+            let current = self.current.get(id);
+            let target = self.targets.get(id);
             current.is_some_and(|current| {
                 current.epoch == self.assignment_epoch
                     && current.revoking.is_empty()

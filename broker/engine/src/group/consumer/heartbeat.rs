@@ -226,7 +226,8 @@ fn admit(
     request: &ConsumerHeartbeat,
     size_max: usize,
 ) -> Result<Option<MemberId>, ApiError> {
-    let (id, joins) = (&request.member_id, request.epoch == JOIN_EPOCH);
+    let id = &request.member_id;
+    let joins = request.epoch == JOIN_EPOCH;
     let holder = match &request.instance_id {
         None => draft.members.contains_key(id).then(|| id.clone()),
         Some(instance) => draft.holder(instance).cloned(),

@@ -36,7 +36,8 @@ impl Coordinator {
         request: &ConsumerHeartbeat,
         out: &mut Out<Self>,
     ) -> Result<ConsumerHeartbeatReply, ApiError> {
-        let (id, member) = (&request.group, &request.member_id);
+        let id = &request.group;
+        let member = &request.member_id;
         let group = self.stored.consumer_group(id).ok_or_else(|| no_such_group(id))?;
         let known = group.members.get(member);
         let is_static = known.is_some_and(|known| known.instance_id.is_some());
@@ -61,7 +62,8 @@ impl Coordinator {
             tracing::info!(group = %id, %member, "a member left the group");
             self.remove_consumers(id, std::slice::from_ref(member), out);
         }
-        let (member_id, epoch) = (member.clone(), request.epoch);
+        let member_id = member.clone();
+        let epoch = request.epoch;
         Ok(ConsumerHeartbeatReply {
             member_id,
             epoch,

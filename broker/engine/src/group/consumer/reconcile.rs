@@ -67,7 +67,8 @@ mod tests {
 
     #[test]
     fn a_member_revokes_partitions_before_it_gets_others() {
-        let (target, free) = (set(&[1, 2]), |_: &TopicIdPartition| false);
+        let target = set(&[1, 2]);
+        let free = |_: &TopicIdPartition| false;
         let goal = Goal { epoch: 5, target: &target };
         let revoking = next(&at(3, &[0, 1]), goal, Some(&set(&[0, 1])), free).expect("a step");
         assert_eq!((revoking.state, revoking.epoch), (MemberState::Revoking, 3));

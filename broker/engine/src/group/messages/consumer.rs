@@ -96,7 +96,8 @@ pub struct DescribedConsumerGroup {
 impl DescribedConsumerGroup {
     /// Returns a description with nothing but `error`.
     pub fn failed(error: ErrorCode, group: GroupId) -> Self {
-        let (state, members) = (ConsumerGroupState::Dead, Vec::new());
+        let state = ConsumerGroupState::Dead;
+        let members = Vec::new();
         Self { error, group, state, epoch: 0, assignment_epoch: 0, assignor: "", members }
     }
 }

@@ -227,7 +227,8 @@ impl Fact {
 
 /// Returns the maximum size of encoded partitions: a few bytes per partition, plus one topic id per topic.
 fn size_of<'a>(partitions: impl Iterator<Item = &'a TopicIdPartition>) -> usize {
-    let (mut size, mut topic) = (8, None);
+    let mut size = 8;
+    let mut topic = None;
     for (of, _) in partitions {
         size += if topic.replace(of) == Some(of) { 8 } else { 48 };
     }
@@ -292,7 +293,8 @@ impl Current {
     }
 
     fn from_value(value: CurrentValue) -> Result<Self, FieldError> {
-        let (epoch, previous) = (value.member_epoch, value.previous_member_epoch);
+        let epoch = value.member_epoch;
+        let previous = value.previous_member_epoch;
         let state = match value.state {
             0 => MemberState::Stable,
             1 => MemberState::Revoking,

@@ -132,7 +132,9 @@ impl Record {
     /// Encodes the key and the value.
     pub fn encode(&self) -> Encoded {
         let offset = |group: &str, topic: &str, index: &PartitionIndex, value: Option<_>| {
-            let (group, topic, partition) = (text(group), text(topic), index.get());
+            let group = text(group);
+            let topic = text(topic);
+            let partition = index.get();
             let key = OffsetCommitKey { group, topic, partition };
             Encoded::new(&key, value.map(CommittedOffset::to_value))
         };

@@ -17,7 +17,9 @@ fn golden(file: &'static str) -> impl Iterator<Item = (&'static str, Encoded)> {
     lines.map(|line| {
         let mut fields = line.split(" | ");
         let mut field = || fields.next().expect("a line has three fields");
-        let (name, key, value) = (field(), field(), field());
+        let name = field();
+        let key = field();
+        let value = field();
         (name, Encoded { key: unhex(key), value: (value != "-").then(|| unhex(value)) })
     })
 }

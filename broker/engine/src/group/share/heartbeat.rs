@@ -68,7 +68,8 @@ impl Coordinator {
     ) -> Result<ShareHeartbeatReply, ApiError> {
         request.check()?;
         let ShareHeartbeat { caller, epoch, rack, topics } = request;
-        let (id, member) = (&caller.group, &caller.member);
+        let id = &caller.group;
+        let member = &caller.member;
         let mut draft = Draft::of(self.share_group(id)?);
         let before = draft.current.get(member).cloned().unwrap_or_default();
         let is_known = draft.members.contains_key(member);
@@ -194,7 +195,8 @@ fn subscribe(
     topics: Option<Vec<StrBytes>>,
 ) -> bool {
     let known = draft.members.get(&caller.member).map(Arc::as_ref);
-    let (client_id, client_host) = (text(&caller.client_id), text(&caller.client_host));
+    let client_id = text(&caller.client_id);
+    let client_host = text(&caller.client_host);
     let is_same_client =
         known.is_some_and(|it| it.client_id == client_id && it.client_host == client_host);
     if is_same_client && rack.is_none() && topics.is_none() {
@@ -232,7 +234,9 @@ fn assign(
         .flat_map(|names| candidates(names, all.len(), all.iter().map(|topic| topic.name.as_str())))
         .filter(|name| caller.image.topic(name).is_some());
     let names: BTreeSet<StrBytes> = existing.cloned().collect();
-    let (image, mut topics, mut assignable) = (&caller.image, Topics::of(&group), BTreeMap::new());
+    let image = &caller.image;
+    let mut topics = Topics::of(&group);
+    let mut assignable = BTreeMap::new();
     topics.forget_purged(image);
     for (name, topic) in names.iter().filter_map(|name| Some((name, image.topic(name)?))) {
         // The source of a link has the state of its copies.

@@ -64,7 +64,8 @@ struct TopicState {
 
 impl Topics {
     pub(super) fn of(group: &ShareGroup) -> Self {
-        let (mut topics, value) = (Self(BTreeMap::new()), group.work.clone().unwrap_or_default());
+        let mut topics = Self(BTreeMap::new());
+        let value = group.work.clone().unwrap_or_default();
         for it in value.initializing_topics {
             topics.entry(TopicId(it.topic_id), it.topic_name).initializing.extend(it.partitions);
         }

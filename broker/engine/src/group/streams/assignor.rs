@@ -115,7 +115,8 @@ fn place_active(
     member_states: &mut [MemberState<'_>],
     tasks: &BTreeMap<Task, bool>,
 ) -> Vec<(Task, usize)> {
-    let (least, mut extra) = (tasks.len() / member_states.len(), tasks.len() % member_states.len());
+    let least = tasks.len() / member_states.len();
+    let mut extra = tasks.len() % member_states.len();
     let warming: BTreeSet<Task> = member_states
         .iter()
         .flat_map(|state_of_member| state_of_member.before[WARMUP].clone())
@@ -143,7 +144,8 @@ fn place_active(
     let mut place = |task: &Task| {
         let has_headroom = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
         let nearness = |at: &usize| {
-            let (state_of_member, lag) = (&member_states[*at], member_states[*at].lag(task));
+            let state_of_member = &member_states[*at];
+            let lag = member_states[*at].lag(task);
             let [_, has_standby, has_warmup] =
                 state_of_member.before.each_ref().map(|tasks| tasks.contains(task));
             (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), loads.load(*at), *at)

@@ -17,15 +17,14 @@ impl StreamsGroup {
         if !request.generation.is_some() && (self.members.is_empty() || is_staged && is_unnamed) {
             return Ok(());
         }
-        let (current, epoch) = (
-            self.current.get(&request.member_id).ok_or(ErrorCode::UnknownMemberId)?,
-            request.generation.0,
-        );
+        let current = self.current.get(&request.member_id).ok_or(ErrorCode::UnknownMemberId)?;
+        let epoch = request.generation.0;
         if !is_staged && !request.knows_group_id_not_found {
             return Err(ErrorCode::UnsupportedVersion);
         }
         let owns_all = || {
-            let (epochs, readers) = (owned_since(current), self.readers());
+            let epochs = owned_since(current);
+            let readers = self.readers();
             let is_owned = |task| epochs.get(&task).is_some_and(|since| *since <= epoch);
             request.topics.iter().all(|topic| {
                 let mut indexes = topic.partitions.iter().map(|it| it.partition.get());

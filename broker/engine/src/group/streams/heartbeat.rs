@@ -76,7 +76,9 @@ impl Coordinator {
         StreamsHeartbeat { caller, request, settings }: StreamsHeartbeat,
         out: &mut Out<Self>,
     ) -> Result<StreamsHeartbeatReply, ApiError> {
-        let (reported, id, member) = (validate(&caller, &request)?, &caller.group, &caller.member);
+        let reported = validate(&caller, &request)?;
+        let id = &caller.group;
+        let member = &caller.member;
         let (group, former) = self.streams_group(id, request.member_epoch == 0)?;
         let memory = self.streams.get(id);
         check_size(group, memory, member, &request)?;
@@ -225,7 +227,8 @@ impl Coordinator {
         } else {
             self.remove_from_roster(id, member, "it has left", out);
         }
-        let (member_id, member_epoch) = (text(member), request.member_epoch);
+        let member_id = text(member);
+        let member_epoch = request.member_epoch;
         let response = StreamsGroupHeartbeatResponse {
             member_id,
             member_epoch,
@@ -309,7 +312,8 @@ fn admit(
     caller: &Caller,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<Option<MemberId>, ApiError> {
-    let (id, epoch) = (&caller.member, request.member_epoch);
+    let id = &caller.member;
+    let epoch = request.member_epoch;
     let named = draft.before.zip(request.instance_id.clone());
     let holder = named.and_then(|(group, name)| group.instances.get(name).find(|it| *it != id));
     if let Some(holder) = holder.cloned() {
@@ -361,8 +365,8 @@ fn describe_member(
             None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),
         }
     }
-    let (known, joins) =
-        (draft.members.get(&caller.member).map(Arc::as_ref).cloned(), request.member_epoch == 0);
+    let known = draft.members.get(&caller.member).map(Arc::as_ref).cloned();
+    let joins = request.member_epoch == 0;
     let was = known.clone().unwrap_or_default();
     let member = StreamsMemberValue {
         instance_id: request.instance_id.clone().or(was.instance_id),

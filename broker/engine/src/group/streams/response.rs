@@ -98,8 +98,8 @@ fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions>
     let parts = group.work.iter().flat_map(|it| &it.subtopologies);
     let parts = BTreeMap::from_iter(parts.map(|part| (&part.subtopology_id, widest_first(part))));
     let of_member = |(id, member): (&MemberId, &Arc<StreamsMemberValue>)| {
-        let (user_endpoint, [roles, _]) =
-            (member.user_endpoint.clone()?, reconcile::owned(group.current.get(id)?));
+        let user_endpoint = member.user_endpoint.clone()?;
+        let [roles, _] = reconcile::owned(group.current.get(id)?);
         let [active_partitions, standby_partitions] = [&roles[..=ACTIVE], &roles[ACTIVE + 1..]]
             .map(|roles| {
                 let mut by_topic = BTreeMap::<_, Vec<i32>>::new();

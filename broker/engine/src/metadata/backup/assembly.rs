@@ -48,7 +48,8 @@ impl Assembly {
         reports: Vec<BrokerReport>,
         is_backed_up: impl Fn(&TopicName) -> bool,
     ) -> Self {
-        let (mut this, mut reported) = (Self::default(), Reported::default());
+        let mut this = Self::default();
+        let mut reported = Reported::default();
         for BrokerReport { logs, coordinators, quiet, held, incremental_segments } in reports {
             this.check_missed_markers(image, &held);
             reported.logs.extend(logs.into_iter().map(|it| ((it.partition, it.leader_epoch), it)));

@@ -33,8 +33,10 @@ fn has_possible_offsets(log: &LogBackup) -> bool {
 
 /// Returns whether each record creates something new, and refers only to what exists by then.
 fn is_snapshot(records: &[Record]) -> bool {
-    let (mut live, mut names) = (BTreeMap::new(), BTreeSet::new());
-    let (mut partitions, mut histories) = (BTreeMap::new(), BTreeSet::new());
+    let mut live = BTreeMap::new();
+    let mut names = BTreeSet::new();
+    let mut partitions = BTreeMap::new();
+    let mut histories = BTreeSet::new();
     let mut brokers = BTreeSet::new();
     let is_coherent = records.iter().all(|record| match record {
         Record::Topic(it) => {

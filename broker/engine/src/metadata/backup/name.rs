@@ -53,7 +53,9 @@ impl BackupName {
     /// Returns the key of the object.
     pub fn key(&self) -> String {
         let Self { backup_generation, series, time, kind, cluster_id } = self;
-        let (series, time, kind) = (series.simple(), time.get(), kind.name());
+        let series = series.simple();
+        let time = time.get();
+        let kind = kind.name();
         format!("{BACKUPS_PREFIX}{cluster_id}/{backup_generation:020}_{series}_{time}_{kind}")
     }
 

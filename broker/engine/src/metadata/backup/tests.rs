@@ -152,7 +152,8 @@ fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
 
 #[test]
 fn an_old_transaction_of_an_undeleted_topic_is_a_flaw_only_once_it_has_committed() {
-    let ((id, partition), producer) = (LOGS, ProducerId(8));
+    let (id, partition) = LOGS;
+    let producer = ProducerId(8);
     let undeleted =
         image(40).apply(&[TrashStateRecord { id, state: TrashState::default() }.into()]);
     let ended = |commits| {

@@ -20,7 +20,8 @@ fn image() -> Image {
                 (PatternType::Prefixed, Operation::All),
                 (PatternType::Prefixed, Operation::Read),
             ] {
-                let (principal, host) = (principal.into(), "*".into());
+                let principal = principal.into();
+                let host = "*".into();
                 let entry = AclEntry { principal, host, operation, permission: Permission::Allow };
                 let pattern = ResourcePattern { resource, pattern, name: name.into() };
                 records.push(AclRecord { pattern, entry, is_present: true });

@@ -243,7 +243,8 @@ mod tests {
     #[test]
     fn an_address_without_its_own_quota_gets_the_default() {
         let record = |named, quota| {
-            let (entity, quota) = (QuotaEntity::Address(named), Some(Quota::new(quota)));
+            let entity = QuotaEntity::Address(named);
+            let quota = Some(Quota::new(quota));
             QuotaRecord { entity, key: QuotaKey::Connections, quota }.into()
         };
         let own = record(EntityName::Name("10.0.0.1".into()), 1.0);

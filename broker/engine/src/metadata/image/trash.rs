@@ -219,7 +219,8 @@ impl Image {
         let named = self.trash.former_names.iter_from(&first).map(|(key, ())| key);
         let ids = Vec::from_iter(named.take_while(|(former, _)| former == name).map(|(_, id)| *id));
         ids.into_iter().filter_map(move |id| {
-            let (history, live) = (self.trash.history(id)?, self.topics.by_id(id));
+            let history = self.trash.history(id)?;
+            let live = self.topics.by_id(id);
             let lacks = history.lacks_marker(producer, live.map(|topic| &topic.name));
             lacks.then_some((id, history.state.epoch))
         })
@@ -260,7 +261,8 @@ impl Image {
         topic.list(&mut records);
         records.extend(settings(&name, &trashed.config).map(Record::from));
         records.iter().for_each(|record| self.fold(record));
-        let (former_name, partitions) = (trashed.topic.name.clone(), topic.partitions.len() as i32);
+        let former_name = trashed.topic.name.clone();
+        let partitions = topic.partitions.len() as i32;
         self.trash.restored.insert(
             id,
             Restored { former_name, partitions, deleted_at: trashed.deleted_at, restored_at },

@@ -78,7 +78,8 @@ impl Tier {
 impl<W: Waiter> Partition<W> {
     /// Begins a full copy if the leader of a compacted topic needs one. Must precede the reads for each upload.
     pub fn plan_full_copy(&mut self) {
-        let (end, size) = (self.log.end_offset(), self.log.size_bytes());
+        let end = self.log.end_offset();
+        let size = self.log.size_bytes();
         if let Some(tier) = &mut self.tier {
             let is_bloated = tier.log.generation.bytes >= REPLACED_BYTES_MIN.max(2 * size);
             if is_bloated && tier.copy_end.is_none() {

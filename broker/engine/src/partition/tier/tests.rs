@@ -21,11 +21,13 @@ fn synced(records: i64) -> Partition<Woken> {
 }
 
 fn upload(partition: &mut Partition<Woken>, end: i64) -> RemoteSegment {
-    let (next, end) = (partition.next_upload().expect("records are waiting"), Offset(end));
+    let next = partition.next_upload().expect("records are waiting");
+    let end = Offset(end);
     let epoch_range =
         partition.begin_upload(&next, end, next.from.get() as u64).expect("it is current");
     let bytes = (end.get() - next.from.get()) as u64 * BATCH_BYTES;
-    let (last_epoch, youngest) = (LeaderEpoch(1), TimestampMs(0));
+    let last_epoch = LeaderEpoch(1);
+    let youngest = TimestampMs(0);
     let remote_segment =
         RemoteSegment { epoch_range, first: next.from, end, last_epoch, youngest, bytes };
     partition.finish_upload(remote_segment);

@@ -64,7 +64,8 @@ impl Window {
         batches: &[AcknowledgementBatch],
         may_renew: bool,
     ) -> Result<Vec<(Range<i64>, i8)>, ApiError> {
-        let (mut ranges, mut end) = (Vec::new(), 0);
+        let mut ranges = Vec::new();
+        let mut end = 0;
         let invalid = |why: &str| Err(ApiError::new(ErrorCode::InvalidRequest, why));
         for AcknowledgementBatch {
             first_offset: first,
@@ -126,7 +127,8 @@ impl Window {
             Slot::Held(count, holder, until) if is_over(holder, *until) => Some((offsets, *count)),
             _ => None,
         };
-        let (cause, mut released) = (Cause::DeliveryLimit, 0);
+        let cause = Cause::DeliveryLimit;
+        let mut released = 0;
         for (offsets, count) in Vec::from_iter(self.locks(offsets).filter_map(ended)) {
             let slot = if count >= self.settings.delivery_limit {
                 self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count, cause });

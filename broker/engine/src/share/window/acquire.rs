@@ -141,7 +141,8 @@ impl Window {
         from: i64,
         batches: &[Batch],
     ) -> Vec<Acquired> {
-        let (mut acquired, mut at) = (Vec::<Acquired>::new(), from);
+        let mut acquired = Vec::<Acquired>::new();
+        let mut at = from;
         // The state may have changed since the read began.
         if from > self.unread() {
             return acquired;
@@ -167,7 +168,8 @@ impl Window {
                 }
                 let offsets = range.start
                     ..range.end.min(range.start.saturating_add(piece.unwrap_or(most).min(most)));
-                let (count, until) = (count.saturating_add(1), now.after(self.settings.lock));
+                let count = count.saturating_add(1);
+                let until = now.after(self.settings.lock);
                 left -= self.change(offsets.clone(), |_, _| {
                     Some(Slot::Held(count, Arc::clone(&demand.member), until))
                 });
@@ -256,8 +258,8 @@ impl Window {
             waiting.ready.within(offsets).flat_map(|(range, ())| range).filter(is_expired),
         );
         for run in expired.chunk_by(|one, next| one + 1 == *next) {
-            let (offsets, cause) =
-                (self.within_reach(run[0]..run[0] + run.len() as i64), Cause::Expired);
+            let offsets = self.within_reach(run[0]..run[0] + run.len() as i64);
+            let cause = Cause::Expired;
             if offsets.is_empty() {
                 return;
             }

@@ -57,7 +57,8 @@ impl Window {
     }
 
     fn limit(&self) -> Option<String> {
-        let (locks, tracked) = (self.settings.locks_max, self.settings.waiting_max);
+        let locks = self.settings.locks_max;
+        let tracked = self.settings.waiting_max;
         Some(match &self.waiting {
             _ if self.held >= locks => format!("The group has reached share.partition.max.record.locks={locks}."),
             Some(waiting) if waiting.len() >= tracked => {

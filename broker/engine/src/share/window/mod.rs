@@ -170,8 +170,8 @@ impl Window {
             ..Self::default()
         };
         for batch in batches {
-            let (limit, has_backoff) =
-                (window.settings.delivery_limit, !window.settings.backoff.is_zero());
+            let limit = window.settings.delivery_limit;
+            let has_backoff = !window.settings.backoff.is_zero();
             let slot = match (Outcome::of(batch), batch.delivery_count.max(0)) {
                 (Outcome::Available, count @ 1..) if has_backoff => Slot::Resting(count, now),
                 (Outcome::Available, count) => Slot::Available(count),
@@ -325,7 +325,8 @@ impl Window {
         let changed = |(range, old): (_, &Slot)| Some((range, old.clone(), change(self, old)?));
         let changes: Vec<(Range<i64>, _, _)> =
             self.slots.within(offsets).filter_map(changed).collect();
-        let (mut records, version) = (0, self.version + 1);
+        let mut records = 0;
+        let version = self.version + 1;
         for (range, old, new) in changes {
             let len = range.end - range.start;
             (records, self.held) = (

@@ -37,7 +37,8 @@ impl Queue {
 
     /// Returns the acquired offsets with their delivery counts.
     fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i16)> {
-        let (now, date) = (self.now(), Some(TimestampMs(self.now_ms as i64)));
+        let now = self.now();
+        let date = Some(TimestampMs(self.now_ms as i64));
         self.window.pass_time(now, date);
         let Some(from) = self.window.wanted().filter(|from| *from < self.log_end) else {
             return Vec::new();
@@ -173,7 +174,8 @@ fn acknowledgements_apply_as_a_whole_and_only_to_their_holder() {
 
 #[test]
 fn a_poison_record_costs_only_itself() {
-    let (mut queue, mut accepted) = (Queue::new(QueueSettings::default(), 10), BTreeSet::new());
+    let mut queue = Queue::new(QueueSettings::default(), 10);
+    let mut accepted = BTreeSet::new();
     while let records @ [_, ..] = &queue.offsets("a", 100)[..] {
         if records.contains(&6) {
             queue.window.release_all("a", queue.now());
@@ -314,10 +316,13 @@ proptest! {
     ) {
         let settings = QueueSettings { has_key_order, backoff: Duration::from_secs(backoff_s), delivery_limit: 1_000, locks_max: 25, ..QueueSettings::default() };
         let mut queue = Queue::new(settings, 60);
-        let (mut holders, mut finished, mut stored) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        let mut holders = BTreeMap::new();
+        let mut finished = BTreeSet::new();
+        let mut stored = BTreeSet::new();
         let drain = (0..60).flat_map(|_| [(11, 0, 0), (11, 0, 0), (0, 0, 59), (8, 0, 0), (9, 0, 0)]);
         for (event, member, number) in events.into_iter().chain(drain) {
-            let (member, before) = (["a", "b", "c"][member], holders.len());
+            let member = ["a", "b", "c"][member];
+            let before = holders.len();
             let own = Vec::from_iter(holders.iter().filter(|(_, holder)| **holder == member).map(|(offset, _)| *offset));
             match event {
                 0..3 => for (offset, _) in queue.fetch(member, number + 1) {

@@ -53,7 +53,8 @@ impl Waiting {
 
     /// Adds an unfinished record.
     pub(super) fn add(&mut self, facts: &RecordFacts, slot: &Slot, settings: &QueueSettings) {
-        let (offset, key) = (facts.offset, facts.key.filter(|_| settings.has_key_order));
+        let offset = facts.offset;
+        let key = facts.key.filter(|_| settings.has_key_order);
         let wanted = |at: i64| facts.wanted_at.unwrap_or(at.saturating_add(settings.delay_ms));
         let due = (facts.timestamp >= 0).then(|| {
             wanted(facts.timestamp).min(facts.timestamp.saturating_add(settings.delay_max_ms))
@@ -62,8 +63,8 @@ impl Waiting {
         let timer = due.filter(|_| settings.delay_ms > 0 || facts.wanted_at.is_some());
         self.timers.extend(timer.map(|at| (at, offset)));
         self.keys.extend(key.map(|key| (key, offset)));
-        let (due, is_available) =
-            (due.map(|due| due.max(facts.timestamp)), matches!(slot, Slot::Available(..)));
+        let due = due.map(|due| due.max(facts.timestamp));
+        let is_available = matches!(slot, Slot::Available(..));
         self.records.insert(offset, Entry { key, due, is_due: timer.is_none(), is_available });
         self.review(offset);
     }

@@ -103,8 +103,8 @@ struct Run {
 
 impl Run {
     fn begin() -> Self {
-        let (clients, image) =
-            ((0..CLIENTS).map(|client| (client, Client::default())), image(&[3, 0, 2]));
+        let clients = (0..CLIENTS).map(|client| (client, Client::default()));
+        let image = image(&[3, 0, 2]);
         Self {
             world: World::new(&Groups),
             clients: clients.collect(),
@@ -276,7 +276,8 @@ impl Run {
             return Ok(());
         }
         if known.epoch > 0 && !known.joins_again {
-            let (group, member_id) = (GROUP.into(), known.id(client));
+            let group = GROUP.into();
+            let member_id = known.id(client);
             let generation = Generation(known.epoch);
             let heartbeat = Heartbeat { group, generation, member_id, instance_id: None };
             let Reply::Heartbeat(error) = self.exchange(heartbeat.into(), Duration::ZERO)? else {
@@ -379,7 +380,8 @@ impl Run {
 
     fn leave(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
-        let (id, starts) = (known.id(client), known.starts.wrapping_add(1));
+        let id = known.id(client);
+        let starts = known.starts.wrapping_add(1);
         // Some clients stop without leaving the group.
         let says_so = known.epoch > 0 && !variant.is_multiple_of(3);
         *known = Client { starts, ..Client::default() };

@@ -232,8 +232,8 @@ impl Clients {
 
     /// Ends a transaction, with either transaction version. In version 2 the producer continues with the next epoch.
     fn end(&mut self, client: u8, variant: u8) -> EndStaged {
-        let (producer, bumps_epoch) =
-            (&mut self.producers[usize::from(client % 2)], variant.is_multiple_of(2));
+        let producer = &mut self.producers[usize::from(client % 2)];
+        let bumps_epoch = variant.is_multiple_of(2);
         if bumps_epoch {
             *producer = producer.next().expect("a small number");
         }
@@ -256,7 +256,8 @@ impl Clients {
         let Reply::JoinGroup(reply) = reply else { return };
         if !reply.member_id.is_empty() {
             let followers = reply.members.iter().map(|member| member.member_id.clone()).collect();
-            let (id, generation) = (reply.member_id.clone(), reply.generation);
+            let id = reply.member_id.clone();
+            let generation = reply.generation;
             self.memory.insert(client, Client { id, generation, followers });
         }
     }
@@ -276,7 +277,8 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     let mut world = World::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
-    let (mut steps, mut heard) = (Vec::new(), 0);
+    let mut steps = Vec::new();
+    let mut heard = 0;
     for of in plan {
         let step = clients.step(*of);
         senders.extend(step.input.ticket().map(|ticket| (ticket, of.client)));

@@ -210,7 +210,8 @@ pub(crate) fn determinism<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    let (one, two) = (played(subject, steps)?, played(subject, steps)?);
+    let one = played(subject, steps)?;
+    let two = played(subject, steps)?;
     if one.log != two.log {
         return Err(format!("determinism: records {:#?}\nand {:#?}", one.log, two.log));
     }

@@ -100,7 +100,8 @@ impl Clients {
 
     fn input(&mut self, of: Move, ticket: Ticket) -> Input {
         let Move { kind, client, variant, .. } = of;
-        let (id, known) = (id(client), self.producers.get(&client).copied());
+        let id = id(client);
+        let known = self.producers.get(&client).copied();
         let producer = known.unwrap_or(NOBODY);
         let request: Request = match kind {
             0..=3 => {
@@ -134,8 +135,11 @@ impl Clients {
 
 /// Plays the plan, and returns the inputs of the machine.
 fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
-    let (mut world, mut clients) = (World::new(subject), Clients::default());
-    let (mut senders, mut steps, mut heard) = (BTreeMap::new(), Vec::new(), 0);
+    let mut world = World::new(subject);
+    let mut clients = Clients::default();
+    let mut senders = BTreeMap::new();
+    let mut steps = Vec::new();
+    let mut heard = 0;
     for of in plan {
         let step = clients.step(*of);
         if let Input::Request(ticket, _) = &step.input {
@@ -209,7 +213,8 @@ proptest! {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        let (mut last, mut before) = (BTreeMap::new(), BTreeMap::new());
+        let mut last = BTreeMap::new();
+        let mut before = BTreeMap::new();
         for Record { id, value } in &world.log {
             let Some(value) = value else {
                 before.remove(id);
@@ -251,7 +256,8 @@ proptest! {
         let mut owners = BTreeMap::new();
         for (_, output) in &world.said {
             if let Output::Reply(ticket, Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer))) = output {
-                let (client, epoch) = (senders[ticket], (producer.id, producer.epoch));
+                let client = senders[ticket];
+                let epoch = (producer.id, producer.epoch);
                 prop_assert_eq!(*owners.entry(epoch).or_insert(client), client, "{:?}", producer);
             }
         }
@@ -265,7 +271,8 @@ proptest! {
         let mut world = World::new(&subject);
         for Step { wait, input } in steps {
             world.wait(wait).map_err(TestCaseError::fail)?;
-            let (before, decided) = (world.machine.stored().clone(), last_decisions(&world.said));
+            let before = world.machine.stored().clone();
+            let decided = last_decisions(&world.said);
             world.step(&Step { wait: Duration::ZERO, input: input.clone() }).map_err(TestCaseError::fail)?;
             for (id, now) in world.machine.stored() {
                 let was = before.get(id).map(|before| before.state);

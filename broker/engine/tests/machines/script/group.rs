@@ -365,7 +365,8 @@ impl Scenario {
                 _ => return Err(format!("unknown setting {key}")),
             }
         }
-        let (config, log) = (config, std::mem::take(&mut self.log));
+        let config = config;
+        let log = std::mem::take(&mut self.log);
         let is_new = self.tickets == 0;
         self.config = config.clone();
         if is_new {

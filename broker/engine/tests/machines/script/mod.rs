@@ -31,7 +31,8 @@ impl Command {
     fn parse(line: &str) -> Option<Self> {
         let mut parts = line.split_whitespace();
         let name = parts.next()?.to_owned();
-        let (mut words, mut settings) = (Vec::new(), Vec::new());
+        let mut words = Vec::new();
+        let mut settings = Vec::new();
         for part in parts {
             match part.split_once('=') {
                 Some((key, value)) => settings.push((key.to_owned(), value.to_owned())),
@@ -109,7 +110,8 @@ fn play(script: &str, player: &mut impl Player) -> Result<String, String> {
 }
 
 fn difference(expected: &str, seen: &str) -> String {
-    let (mut expected, mut seen) = (expected.lines(), seen.lines());
+    let mut expected = expected.lines();
+    let mut seen = seen.lines();
     let mut text = String::new();
     loop {
         match (expected.next(), seen.next()) {

@@ -68,7 +68,8 @@ fn unreadable(catalog: &Catalog) -> Option<Problem> {
 fn duplicate_id(catalog: &Catalog, access: Access<'_>, version: &Version) -> Option<Problem> {
     let first = catalog.holders(version.context(), version.id).next()?;
     (first.content != version.content).then(|| {
-        let (first, second) = (name(access, first), name(access, version));
+        let first = name(access, first);
+        let second = name(access, version);
         let message = format!(
             "Id {} belongs to {first}, but {second} has it too, with another schema. Register that \
              schema again after deleting its version",

@@ -17,7 +17,8 @@ pub(in crate::api) fn with_subject(call: &mut Call<'_>) -> Outcome {
 }
 
 pub(in crate::api) fn with_version(call: &mut Call<'_>) -> Outcome {
-    let (subject, wanted) = (call.subject(GET)?, call.wanted()?);
+    let subject = call.subject(GET)?;
+    let wanted = call.wanted()?;
     let version = wanted.of(call.catalog, &subject).filter(|it| !it.is_deleted);
     if version.is_none() && wanted != Wanted::Latest {
         return Err(wanted.not_found());
@@ -35,7 +36,8 @@ fn test(call: &mut Call<'_>, subject: &str, versions: &[&Version]) -> Outcome {
     if !is_verbose {
         return reply::json(&json!({"is_compatible": is_compatible}));
     }
-    let (messages, reasons) = (comparison.messages(), comparison.reasons);
+    let messages = comparison.messages();
+    let reasons = comparison.reasons;
     reply::json(&json!({"is_compatible": is_compatible, "messages": messages, "reasons": reasons}))
 }
 

@@ -78,7 +78,8 @@ fn holder_under<'a>(call: &Call<'a>, subject: &str, id: i32) -> Option<&'a Versi
 }
 
 fn find_by_guid<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
-    let (catalog, text) = (call.catalog, call.request.segment("{guid}"));
+    let catalog = call.catalog;
+    let text = call.request.segment("{guid}");
     let holders = Uuid::try_parse(text).into_iter().flat_map(|guid| catalog.with_guid(guid));
     call.access.pick(text, agreeing(holders))
 }

@@ -18,7 +18,8 @@ const ALL_CONTEXTS: &str = ":*:";
 pub(in crate::api) fn subjects(call: &mut Call<'_>) -> Outcome {
     let default = if call.request.context.is_some() { "" } else { ALL_CONTEXTS };
     let versions = selected(call, default);
-    let (deleted, deleted_only) = (call.query.flag("deleted"), call.query.flag("deletedOnly"));
+    let deleted = call.query.flag("deleted");
+    let deleted_only = call.query.flag("deletedOnly");
     let listed = by_subject(&versions).filter(|versions| {
         let is_deleted = versions.iter().all(|it| it.is_deleted);
         if deleted_only { is_deleted } else { deleted || !is_deleted }
@@ -30,7 +31,8 @@ pub(in crate::api) fn subjects(call: &mut Call<'_>) -> Outcome {
 
 pub(in crate::api) fn schemas(call: &mut Call<'_>) -> Outcome {
     let mut versions = selected(call, "");
-    let (deleted, latest_only) = (call.query.flag("deleted"), call.query.flag("latestOnly"));
+    let deleted = call.query.flag("deleted");
+    let latest_only = call.query.flag("latestOnly");
     versions.retain(|it| deleted || !it.is_deleted);
     let allowed = by_subject(&versions).filter(|it| call.access.may(GET, &it[0].place.subject));
     let listed = allowed.flat_map(|all| if latest_only { &all[all.len() - 1..] } else { all });

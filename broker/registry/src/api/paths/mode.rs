@@ -49,7 +49,8 @@ pub(in crate::api) fn put(call: &mut Call<'_>) -> Outcome {
 pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     let scope = call.scope();
     call.access.require_to_configure(&scope)?;
-    let (old, is_recursive) = (own(call, &scope), call.query.flag("recursive"));
+    let old = own(call, &scope);
+    let is_recursive = call.query.flag("recursive");
     if old.is_none() && !is_recursive {
         return Err(Failure::subject_not_found(&scope));
     }

@@ -90,7 +90,8 @@ impl<'a> Registration<'a> {
         }
         let submission: Submission = call.request.body()?;
         let least_id = if call.catalog.mode(&subject) == Mode::Import { 0 } else { 1 };
-        let (id, number) = (submission.id.filter(|&id| id >= least_id), submission.version);
+        let id = submission.id.filter(|&id| id >= least_id);
+        let number = submission.version;
         let candidate = Candidate::new(call, &subject, submission)?;
         let mut live = Vec::from_iter(call.catalog.versions(&subject).filter(|it| !it.is_deleted));
         if is_foreign_import {
@@ -145,7 +146,8 @@ impl<'a> Registration<'a> {
         }
         let content = self.new_content(call, place.version)?;
         self.require_compatible(call)?;
-        let (catalog, context) = (call.catalog, subject::split(&self.subject).0);
+        let catalog = call.catalog;
+        let context = subject::split(&self.subject).0;
         let mut draft = call.draft();
         let id =
             catalog.id_of(context, &content).or_else(|| draft.new_id(context, call.context.losses));
@@ -226,7 +228,8 @@ impl<'a> Registration<'a> {
 
     /// Returns the content for an imported id. It keeps the client's text, on which the guid depends.
     fn imported_content(&self, call: &mut Call<'_>, id: i32) -> Outcome<Content> {
-        let (candidate, catalog) = (&self.candidate, call.catalog);
+        let candidate = &self.candidate;
+        let catalog = call.catalog;
         if let Some(holder) = catalog.holders(subject::split(&self.subject).0, id).next() {
             let same = candidate.find(call, &candidate.sent, &[holder])?;
             return same.map(|it| it.content.clone()).ok_or_else(|| {

@@ -34,7 +34,8 @@ pub(in crate::api) fn referenced_by(call: &mut Call<'_>) -> Outcome {
 
 pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     let subject = call.subject(&[Operation::Delete])?;
-    let (wanted, is_permanent) = (call.wanted()?, call.query.flag("permanent"));
+    let wanted = call.wanted()?;
+    let is_permanent = call.query.flag("permanent");
     let version = wanted.of(call.catalog, &subject);
     let version = version.ok_or_else(|| not_found(call, &subject, wanted, true))?;
     call.require_writable(&subject)?;
@@ -90,7 +91,8 @@ fn find<'a>(call: &Call<'a>, shows_deleted: bool) -> Outcome<&'a Version> {
     if let Some(import) = find_import(call, shows_deleted) {
         return Ok(import);
     }
-    let (named, wanted) = (call.subject(GET)?, call.wanted()?);
+    let named = call.subject(GET)?;
+    let wanted = call.wanted()?;
     let catalog = call.catalog;
     let mut found = call.namesakes(&named).filter_map(|subject| wanted.of(catalog, &subject));
     let found = found.find(|it| shows_deleted || !it.is_deleted);

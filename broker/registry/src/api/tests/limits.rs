@@ -21,7 +21,8 @@ fn a_remembered_comparison_still_pays_for_its_source_in_each_answer() {
     write_version(&mut registry, "leaf", 1, &[]);
     let reference = json!({"name": "n".repeat(100_000), "subject": "leaf", "version": 1});
     let references = [reference];
-    let (line, body) = ("POST /compatibility/subjects/a/versions", json!({"schema": "\"long\""}));
+    let line = "POST /compatibility/subjects/a/versions";
+    let body = json!({"schema": "\"long\""});
     (1..=200).for_each(|version| write_version(&mut registry, "a", version, &references));
     assert_eq!(registry.code(line, &body), 0);
     (201..=300).for_each(|version| write_version(&mut registry, "a", version, &references));
@@ -30,7 +31,8 @@ fn a_remembered_comparison_still_pays_for_its_source_in_each_answer() {
 
 #[test]
 fn a_release_drops_the_parsed_schemas() {
-    let (registry, mut checks) = (Registry::default(), Checks::default());
+    let registry = Registry::default();
+    let mut checks = Checks::default();
     let request = request("POST /subjects/a/versions", &schema(1));
     request.answer(&registry.context(), &mut checks).expect("the checks may run");
     let is_released = |checks: &Checks| format!("{checks:?}").contains("recent: [None, None]");

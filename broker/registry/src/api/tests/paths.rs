@@ -103,8 +103,8 @@ fn only_a_transitive_level_compares_with_older_versions() {
 fn frozen_checks_refuse_a_comparison_with_a_version_that_arrived_meanwhile() {
     let mut registry = Registry::default();
     let call = call_of("POST /subjects/a/versions", &schema(1));
-    let (request, mut checks) =
-        (Request::parse(&call).expect("the path exists"), Checks::default());
+    let request = Request::parse(&call).expect("the path exists");
+    let mut checks = Checks::default();
     request.answer(&registry.context(), &mut checks).expect("the checks may run");
     checks.set_frozen(true);
     registry.register("b", &schema(2));

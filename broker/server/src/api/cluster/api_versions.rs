@@ -39,11 +39,13 @@ impl Api for ApiVersionsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ApiVersionsResponse> {
         if call.version() >= 3 {
-            let (name, version) = (&request.client_software_name, &request.client_software_version);
+            let name = &request.client_software_name;
+            let version = &request.client_software_version;
             if !is_plain(name) || !is_plain(version) {
                 return refused(ErrorCode::InvalidRequest);
             }
-            let (cluster_id, node_id) = (&*call.broker.cluster_id, call.broker.node_id);
+            let cluster_id = &*call.broker.cluster_id;
+            let node_id = call.broker.node_id;
             if let Err(code) = check_expected_node(&request, cluster_id, node_id) {
                 return refused(code);
             }
@@ -73,7 +75,8 @@ impl Api for ApiVersionsRequest {
 
 /// Decides whether the connection may continue as `user`, and records the decision.
 fn may_impersonate(call: &Call<'_>, user: &Impersonation) -> bool {
-    let (access, peer) = (&call.broker.access, &call.peer);
+    let access = &call.broker.access;
+    let peer = &call.peer;
     let client = peer.client(call.client_id(), Interface::Api(ApiKey::ApiVersions));
     let is_allowed = peer.endpoint_type == EndpointType::Brokers
         && peer.can_impersonate()

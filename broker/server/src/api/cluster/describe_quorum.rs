@@ -30,7 +30,8 @@ impl Api for DescribeQuorumRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeQuorumResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         Stage::waiting(async move {
             let quorum = broker.controller.describe_quorum().await;
             let answer = |topic: AskedTopic| {

@@ -26,7 +26,8 @@ impl Api for UpdateFeaturesRequest {
     needs!(Alter on Cluster);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<UpdateFeaturesResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         let mut types = request.feature_updates.iter().map(|update| update.upgrade_type);
         if let Some(unknown) = types.find(|kind| !(UPGRADE..=UNSAFE_DOWNGRADE).contains(kind)) {
             let message = format!("Unknown upgrade type {unknown}.");

@@ -30,7 +30,8 @@ impl Api for AlterConfigsRequest {
     needs_on_each_resource!(AlterConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
-        let (broker, permissions) = (Arc::clone(call.broker), call.permissions.clone());
+        let broker = Arc::clone(call.broker);
+        let permissions = call.permissions.clone();
         let tenant = call.peer.tenant();
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);

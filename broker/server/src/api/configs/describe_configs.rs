@@ -75,7 +75,8 @@ fn result(
 }
 
 fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>, ApiError> {
-    let (image, settings) = (broker.image(), broker.settings());
+    let image = broker.image();
+    let settings = broker.settings();
     let nothing = ConfigValues::new();
     let set = image.configs().of(resource).map_or(&nothing, |values| values);
     match resource.kind {

@@ -20,7 +20,8 @@ macro_rules! needs_on_each_resource {
                 self,
                 |request| &mut request.resources,
                 |permissions, one| {
-                    let (kind, name) = (one.resource_type, &one.resource_name);
+                    let kind = one.resource_type;
+                    let name = &one.resource_name;
                     super::resources::authorize_resource(
                         permissions,
                         Operation::$operation,

@@ -8,7 +8,8 @@ impl Handler for ClaimBackups {
     needs!(Alter on Cluster);
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        let (backups, accepts_loss) = (self.keys.len(), self.accepts_loss);
+        let backups = self.keys.len();
+        let accepts_loss = self.accepts_loss;
         Box::pin(crate::backups::admin::claim(&from.broker, self.keys, accepts_loss)).await?;
         tracing::info!(backups, accepts_loss, principal = %from.client.principal, "claimed the foreign backups");
         Ok(())

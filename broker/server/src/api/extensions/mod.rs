@@ -105,7 +105,8 @@ impl<E: Handler> Api for E {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<Reply<E>> {
         let client = call.peer.client(call.client_id(), Interface::Api(E::API));
-        let (broker, tenant) = (Arc::clone(call.broker), call.peer.tenant());
+        let broker = Arc::clone(call.broker);
+        let tenant = call.peer.tenant();
         let from = Sender { broker, client, tenant, permissions: call.permissions };
         let reply = async move {
             match Handler::handle(request, from).await {

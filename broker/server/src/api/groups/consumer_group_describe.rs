@@ -42,7 +42,8 @@ impl Api for ConsumerGroupDescribeRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupDescribeResponse> {
-        let (version, image) = (call.version(), call.broker.image());
+        let version = call.version();
+        let image = call.broker.image();
         let allowed = operations::GROUP.if_requested(request.include_authorized_operations);
         let groups =
             request.group_ids.iter().map(|group| DescribeConsumers { group: copied(group) });

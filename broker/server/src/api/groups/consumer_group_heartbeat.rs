@@ -122,7 +122,8 @@ impl Member {
         search: PatternSearch,
         image: &Arc<Image>,
     ) -> Result<PatternMatch, ApiError> {
-        let (image, permissions) = (Arc::clone(image), self.permissions.clone());
+        let image = Arc::clone(image);
+        let permissions = self.permissions.clone();
         let job = move || -> Result<PatternMatch, ApiError> {
             let regex = pattern::whole(&search.pattern)
                 .map_err(|message| ApiError::new(ErrorCode::InvalidRegularExpression, message))?;
@@ -141,7 +142,8 @@ fn heartbeat(
     request: &ConsumerGroupHeartbeatRequest,
     settings: &GroupSettings,
 ) -> Result<ConsumerHeartbeat, ApiError> {
-    let (broker, image) = (call.broker, call.broker.image());
+    let broker = call.broker;
+    let image = call.broker.image();
     if !image.features().has_consumer_groups() {
         let message = "The consumer group protocol requires the feature group.version=1, which this cluster has not enabled.";
         return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));

@@ -35,7 +35,8 @@ impl Api for FindCoordinatorRequest {
     }
 
     fn refuse_items(self, rejection: &Rejection, response: &mut FindCoordinatorResponse) {
-        let (no_node, code) = (BrokerId(-1), rejection.code.code());
+        let no_node = BrokerId(-1);
+        let code = rejection.code.code();
         if rejection.version < 4 {
             (response.node_id, response.port, response.error_code) = (no_node, -1, code);
         }
@@ -69,7 +70,8 @@ impl Api for FindCoordinatorRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<FindCoordinatorResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         let listener = Arc::clone(&call.peer.listener);
         if let Some(kind) = kind(version, request.key_type)
             && broker.image().topic(&kind.topic()).is_none()

@@ -30,7 +30,8 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
     group: String,
     request: A,
 ) -> Stage<A::Response> {
-    let (broker, identity) = (Arc::clone(call.broker), call.peer.identity());
+    let broker = Arc::clone(call.broker);
+    let identity = call.peer.identity();
     let head = RequestHead { version: oldest_current(A::KEY), ..call.head.clone() };
     let encoded = encode_request(head.version, 0, None, &request);
     if !encoded.is_ok_and(|frame| frame.len() <= REQUEST_LEN_MAX) {
@@ -43,7 +44,8 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
         }
-        let (deadline, mut backoff) = (Instant::now() + COORDINATOR_WAIT, BACKOFF_MIN);
+        let deadline = Instant::now() + COORDINATOR_WAIT;
+        let mut backoff = BACKOFF_MIN;
         while Instant::now() < deadline {
             if broker.coordinators.groups.is_available(&group) {
                 let mut peer = identity.to_peer();

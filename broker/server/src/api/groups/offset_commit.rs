@@ -61,7 +61,8 @@ fn commit(
     request: &OffsetCommitRequest,
     image: &Image,
 ) -> (group::OffsetCommit, Vec<OffsetCommitResponseTopic>) {
-    let (mut topics, mut refused) = (Vec::new(), Vec::new());
+    let mut topics = Vec::new();
+    let mut refused = Vec::new();
     for requested in &request.topics {
         let by = if version >= 10 {
             TopicRef::Id(TopicId(requested.topic_id))

@@ -33,7 +33,8 @@ fn delete(
     request: &OffsetDeleteRequest,
     image: &Image,
 ) -> (group::OffsetDelete, Vec<OffsetDeleteResponseTopic>) {
-    let (mut topics, mut refused) = (Vec::new(), Vec::new());
+    let mut topics = Vec::new();
+    let mut refused = Vec::new();
     for requested in &request.topics {
         let known = find(image, TopicRef::Name(&requested.name)).ok();
         let partitions =

@@ -91,7 +91,8 @@ impl Api for OffsetFetchRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetFetchResponse> {
-        let (version, image) = (call.version(), call.broker.image());
+        let version = call.version();
+        let image = call.broker.image();
         if version == 0 {
             let group = copied(&request.group_id);
             return forward::to_coordinator(&call, group, request).map(report_missing);

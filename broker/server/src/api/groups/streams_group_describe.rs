@@ -36,7 +36,8 @@ impl Api for StreamsGroupDescribeRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<StreamsGroupDescribeResponse> {
-        let (image, ids) = (call.broker.image(), request.group_ids.clone());
+        let image = call.broker.image();
+        let ids = request.group_ids.clone();
         let authorized_operations =
             operations::GROUP.if_requested(request.include_authorized_operations).bits();
         let groups = request.group_ids.iter().map(|group| DescribeRoster { group: copied(group) });
@@ -85,16 +86,16 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
         })
     };
     if !group.topology.iter().flat_map(|it| it.subtopologies.iter().flatten()).all(may_see) {
-        let (group_id, error_code) =
-            (group.group_id.clone(), ErrorCode::TopicAuthorizationFailed.code());
+        let group_id = group.group_id.clone();
+        let error_code = ErrorCode::TopicAuthorizationFailed.code();
         *group = DescribedGroup { group_id, error_code, ..DescribedGroup::default() };
     }
 }
 
 fn described(group: &StreamsGroup, memory: &StreamsSoftState, image: &Image) -> DescribedGroup {
     let members = group.members.iter().map(|(id, member)| {
-        let ([task_offsets, task_end_offsets], member) =
-            (memory.offsets.get(id).cloned().unwrap_or_default(), member.as_ref().clone());
+        let [task_offsets, task_end_offsets] = memory.offsets.get(id).cloned().unwrap_or_default();
+        let member = member.as_ref().clone();
         Member {
             member_id: wire(id),
             member_epoch: group.current.get(id).map_or(0, |current| current.member_epoch),

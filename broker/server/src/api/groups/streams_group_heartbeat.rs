@@ -43,8 +43,9 @@ impl Api for StreamsGroupHeartbeatRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<StreamsGroupHeartbeatResponse> {
-        let (broker, permissions, meter) =
-            (Arc::clone(call.broker), call.permissions.clone(), Meter::of(&call));
+        let broker = Arc::clone(call.broker);
+        let permissions = call.permissions.clone();
+        let meter = Meter::of(&call);
         let group = broker.resolve_group(&broker.image(), &request.group_id);
         let size_max = broker.config().queues.streams_max_size;
         let caller = caller(

@@ -171,7 +171,8 @@ fn delete(
     drop(partition);
     // Kafka Streams trims its repartition topics all the time.
     if to > from && !hosted.id.topic.ends_with("-repartition") {
-        let (principal, address) = (call.peer.principal(), call.peer.address.ip());
+        let principal = call.peer.principal();
+        let address = call.peer.address.ip();
         tracing::info!(partition = %hosted.id, %from, %to, %principal, %address, "deleted records on request");
         let text =
             format!("Deleted the offsets {from} to {} of {} on request.", to.get() - 1, hosted.id);

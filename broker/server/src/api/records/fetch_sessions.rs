@@ -351,7 +351,8 @@ mod tests {
 
     #[test]
     fn a_session_ends_when_its_tenant_cannot_keep_it() {
-        let (sessions, poor) = (Sessions::new(Random::seeded(1)), memory_pool(100_000));
+        let sessions = Sessions::new(Random::seeded(1));
+        let poor = memory_pool(100_000);
         let open = |id, epoch, count: i32| {
             let all = (0..count).map(|partition| wanted(partition, 0)).collect();
             sessions.open(Instant::default(), &poor, opening(id, epoch, all, vec![]))
@@ -378,7 +379,8 @@ mod tests {
     fn the_next_fetch_starts_after_the_last_partition_read() {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
-        let (key, served) = (wanted(0, 0).0, Report { has_news: true, ..IDLE });
+        let key = wanted(0, 0).0;
+        let served = Report { has_news: true, ..IDLE };
         let (_, id) = pass(&session, true);
         assert!(session.lock().record_sent(&key, id, served));
         session.lock().rotate(&key);
@@ -402,7 +404,8 @@ mod tests {
     fn the_response_to_an_overtaken_fetch_leaves_its_partitions_due() {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
-        let ((_, earlier), (_, later)) = (pass(&session, true), pass(&session, true));
+        let (_, earlier) = pass(&session, true);
+        let (_, later) = pass(&session, true);
         session.lock().record_sent(&wanted(0, 0).0, earlier, IDLE);
         session.lock().record_sent(&wanted(1, 0).0, later, IDLE);
         assert_eq!(pass(&session, true).0, [wanted(0, 5)]);

@@ -44,7 +44,8 @@ impl Api for ListOffsetsRequest {
     needs!(Describe on each Topic in topics(name));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListOffsetsResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         if !request.topics.iter().flat_map(|topic| &topic.partitions).any(is_search) {
             return Stage::Ready(list(&broker, version, request, &Searched::new()));
         }
@@ -86,7 +87,8 @@ async fn search_histories(
     memory_pool: &QuotaOwner,
     request: &ListOffsetsRequest,
 ) -> Searched {
-    let (partitions, queue) = (&broker.partitions, &broker.records.searches);
+    let partitions = &broker.partitions;
+    let queue = &broker.records.searches;
     if broker.image().remote().is_empty() {
         return Searched::new();
     }
@@ -94,16 +96,19 @@ async fn search_histories(
         1.. => duration(request.timeout_ms),
         _ => broker.config().remote.list_offsets_timeout,
     };
-    let (deadline, mut searches) = (Instant::now() + limit, Vec::new());
+    let deadline = Instant::now() + limit;
+    let mut searches = Vec::new();
     for topic in &request.topics {
         let topics = partitions.registry.topics();
         for wanted in topic.partitions.iter().filter(|wanted| is_search(wanted)) {
-            let (index, time) = (PartitionIndex(wanted.partition_index), wanted.timestamp);
+            let index = PartitionIndex(wanted.partition_index);
+            let time = wanted.timestamp;
             let found = partitions.find(&topics, TopicRef::Name(topic.name.as_str()), index).ok();
             let found = found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_history()));
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
-                let (tenant, bill) = (&memory_pool.tenant, memory_pool.bill());
+                let tenant = &memory_pool.tenant;
+                let bill = memory_pool.bill();
                 let search = Search { partitions, hosted: &hosted, tenant, queue, bill };
                 let found = match time {
                     MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,
@@ -188,7 +193,8 @@ fn listed(
     let leader = partition.leader_under(&broker.peers.lease.for_reads())?;
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
-    let (listing, has_history) = (partition.list_offset(sought)?, partition.has_history());
+    let listing = partition.list_offset(sought)?;
+    let has_history = partition.has_history();
     drop(partition);
     let (search, below) = match listing {
         Listing::Known(listed) => return Ok(listed),

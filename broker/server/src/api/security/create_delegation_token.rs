@@ -44,7 +44,8 @@ impl Api for CreateDelegationTokenRequest {
                 return Stage::Ready(response.with_error_code(code.code()));
             }
         };
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         let id: Arc<str> = broker.platform.random.uuid().simple().to_string().into();
         Stage::running(async move {
             let change = TokenChange::Create(token.clone());
@@ -58,8 +59,8 @@ impl Api for CreateDelegationTokenRequest {
 
 /// Returns the principal that is to own the token, if the request names one.
 fn owner(request: &CreateDelegationTokenRequest) -> Option<String> {
-    let (kind, name) =
-        (request.owner_principal_type.as_ref()?, request.owner_principal_name.as_ref()?);
+    let kind = request.owner_principal_type.as_ref()?;
+    let name = request.owner_principal_name.as_ref()?;
     (!name.is_empty()).then(|| format!("{kind}:{name}"))
 }
 
@@ -68,7 +69,8 @@ fn requested_token(
     call: &Call<'_>,
     request: &CreateDelegationTokenRequest,
 ) -> Result<DelegationToken, ErrorCode> {
-    let (config, requester) = (call.broker.config(), call.peer.principal());
+    let config = call.broker.config();
+    let requester = call.peer.principal();
     if config.delegation.delegation_token_secret_key.is_none() {
         return Err(ErrorCode::DelegationTokenAuthDisabled);
     }

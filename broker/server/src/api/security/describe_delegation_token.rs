@@ -42,8 +42,9 @@ impl Api for DescribeDelegationTokenRequest {
             .iter()
             .map(|one| format!("{}:{}", one.principal_type, one.principal_name))
             .collect();
-        let (image, permissions, principal) =
-            (call.broker.image(), &call.permissions, call.peer.principal());
+        let image = call.broker.image();
+        let permissions = &call.permissions;
+        let principal = call.peer.principal();
         let may_see = |id: &str, token: &DelegationToken| {
             delegation::is_owner_or_renewer(token, &principal)
                 || permissions.may_see(Operation::Describe, ResourceType::DelegationToken, id)

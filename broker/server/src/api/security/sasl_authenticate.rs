@@ -63,7 +63,8 @@ pub(in crate::api) fn log_in(
     client: &str,
     token: &[u8],
 ) -> Option<(Result<Bytes, ErrorCode>, Duration)> {
-    let (image, config) = (broker.image(), broker.config());
+    let image = broker.image();
+    let config = broker.config();
     let context = LoginContext {
         image: &image,
         token_key: config.delegation.delegation_token_secret_key.as_ref(),

@@ -22,7 +22,8 @@ impl Api for ShareAcknowledgeRequest {
     }
 
     fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareAcknowledgeResponse> {
-        let (version, epoch) = (call.version(), request.share_session_epoch);
+        let version = call.version();
+        let epoch = request.share_session_epoch;
         if epoch == OPEN {
             let why = "Only ShareFetch opens a session.";
             return request.refuse(&Rejection::new(
@@ -39,13 +40,14 @@ impl Api for ShareAcknowledgeRequest {
                 }
             };
         exchange.acknowledge(&request.topics, request.is_renew_ack);
-        let (deadline, acquisition_lock_timeout_ms) =
-            (exchange.deadline(), millis(exchange.lock_duration()));
+        let deadline = exchange.deadline();
+        let acquisition_lock_timeout_ms = millis(exchange.lock_duration());
         if epoch == CLOSE {
             call.broker.shares.sessions.end(&exchange.session);
         }
         Stage::waiting(async move {
-            let (mut results, mut responses) = (exchange.settle(deadline).await, Vec::new());
+            let mut results = exchange.settle(deadline).await;
+            let mut responses = Vec::new();
             for topic in &request.topics {
                 for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
                     results.entry((TopicId(topic.topic_id), index)).or_insert(Ok(()));
@@ -54,8 +56,8 @@ impl Api for ShareAcknowledgeRequest {
             let node_endpoints =
                 leader_hints::in_share(&exchange.broker, &exchange.listener, |leader_of| {
                     let results = results.into_iter().map(|(place, result)| {
-                        let ((error_code, error_message), partition_index) =
-                            (code_and_message(result), place.1.get());
+                        let (error_code, error_message) = code_and_message(result);
+                        let partition_index = place.1.get();
                         let (leader_id, leader_epoch) =
                             leader_of(error_code, place.0.0, partition_index);
                         (

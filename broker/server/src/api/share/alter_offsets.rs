@@ -25,7 +25,8 @@ impl Api for AlterShareGroupOffsetsRequest {
     needs!(Read on Group(group_id); Read on each Topic in topics(topic_name));
 
     fn refuse(self, rejection: &Rejection) -> Stage<Self::Response> {
-        let (error_code, error_message) = (rejection.code.code(), rejection.message.clone());
+        let error_code = rejection.code.code();
+        let error_message = rejection.message.clone();
         Stage::Ready(AlterShareGroupOffsetsResponse {
             error_code,
             error_message,
@@ -57,7 +58,9 @@ async fn alter(
     group: &GroupId,
     topics: Vec<AlterTopic>,
 ) -> Result<Vec<AlteredTopic>, ApiError> {
-    let (image, mut starts, mut partitions) = (broker.image(), Vec::new(), Partitions::new());
+    let image = broker.image();
+    let mut starts = Vec::new();
+    let mut partitions = Partitions::new();
     let check = |AlterTopic { topic_name, partitions: wanted }| {
         let topic = image.topic(&topic_name);
         let id = topic.map_or(TopicId::ZERO, |topic| topic.id);

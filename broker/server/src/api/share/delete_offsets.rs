@@ -19,7 +19,8 @@ impl Api for DeleteShareGroupOffsetsRequest {
     needs!(Delete on Group(group_id); Read on each Topic in topics(topic_name));
 
     fn refuse(self, rejection: &Rejection) -> Stage<Self::Response> {
-        let (error_code, error_message) = (rejection.code.code(), rejection.message.clone());
+        let error_code = rejection.code.code();
+        let error_message = rejection.message.clone();
         Stage::Ready(DeleteShareGroupOffsetsResponse {
             error_code,
             error_message,
@@ -28,14 +29,15 @@ impl Api for DeleteShareGroupOffsetsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteShareGroupOffsetsResponse> {
-        let (broker, group) = (Arc::clone(call.broker), request.group_id.as_str().into());
+        let broker = Arc::clone(call.broker);
+        let group = request.group_id.as_str().into();
         let described =
             broker.coordinators.groups.call(DescribeRoster { group: Clone::clone(&group) });
         Stage::running(async move {
             let mut responses = Vec::new();
             let delete = async {
-                let (known, image) =
-                    (share_group(&request.group_id, described.await)?.partitions(), broker.image());
+                let known = share_group(&request.group_id, described.await)?.partitions();
+                let image = broker.image();
                 let result = |DeleteTopic { topic_name }| {
                     let id = image.topic(&topic_name).map(|topic| topic.id);
                     let why = match id {

@@ -37,7 +37,8 @@ impl Api for ShareGroupDescribeRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ShareGroupDescribeResponse> {
-        let (image, ids) = (call.broker.image(), request.group_ids.clone());
+        let image = call.broker.image();
+        let ids = request.group_ids.clone();
         let authorized_operations =
             operations::GROUP.if_requested(request.include_authorized_operations).bits();
         let groups =
@@ -105,8 +106,8 @@ fn described(group: &ShareGroup, image: &Image) -> DescribedGroup {
         Some(NamedPartitions { topic_id: topic.topic_id, topic_name, partitions: topic.partitions })
     };
     let members = group.members.iter().map(|(id, member)| {
-        let (current, member) =
-            (group.current.get(id).cloned().unwrap_or_default(), member.as_ref().clone());
+        let current = group.current.get(id).cloned().unwrap_or_default();
+        let member = member.as_ref().clone();
         Member {
             member_id: wire(id),
             rack_id: member.rack_id,

@@ -52,7 +52,8 @@ impl Api for DescribeShareGroupOffsetsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeShareGroupOffsetsResponse> {
-        let (broker, permissions) = (Arc::clone(call.broker), call.permissions);
+        let broker = Arc::clone(call.broker);
+        let permissions = call.permissions;
         Stage::running(async move {
             let mut groups = Vec::new();
             for WantedGroup { group_id, topics } in request.groups {
@@ -130,10 +131,8 @@ async fn fill_in(
         results.iter().map(|(topic, result)| (*topic, result.partition_index)).collect();
     let requests =
         places.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
-    let (replies, ends) = (
-        call_states(broker, id, requests, ADMIN_WAIT).await,
-        log_ends(broker, image, &places).await,
-    );
+    let replies = call_states(broker, id, requests, ADMIN_WAIT).await;
+    let ends = log_ends(broker, image, &places).await;
     for ((topic, result), reply) in results.into_iter().zip(replies) {
         match reply {
             Ok(Reply::State(state)) if state.start >= 0 => {

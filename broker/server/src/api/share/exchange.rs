@@ -57,8 +57,8 @@ impl Exchange {
             );
             return Err(ApiError::new(ErrorCode::InvalidRequest, why));
         }
-        let (broker, key) =
-            (Arc::clone(call.broker), [call.peer.principal(), group.into(), member.into()]);
+        let broker = Arc::clone(call.broker);
+        let key = [call.peer.principal(), group.into(), member.into()];
         let session = if epoch == OPEN {
             let limit = broker.config().queues.share_max_share_sessions;
             let full = |code| {
@@ -78,7 +78,8 @@ impl Exchange {
         } else {
             broker.shares.sessions.resume(&key, epoch).map_err(|code| ApiError::new(code, ""))?
         };
-        let (listener, permissions) = (Arc::clone(&call.peer.listener), call.permissions.clone());
+        let listener = Arc::clone(&call.peer.listener);
+        let permissions = call.permissions.clone();
         Ok(Self {
             broker,
             session,
@@ -143,7 +144,8 @@ impl Exchange {
                 .map_err(plain)?;
             return Err(not_held());
         };
-        let (share, now) = (&attachment.share, self.broker.platform.clock.instant());
+        let share = &attachment.share;
+        let now = self.broker.platform.clock.instant();
         share.check_leader().map_err(plain)?;
         let round = share.with(|state| {
             state.window.as_mut().ok_or_else(not_held)?.acknowledge(

@@ -42,7 +42,8 @@ impl Api for ShareGroupHeartbeatRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ShareGroupHeartbeatResponse> {
-        let (broker, image) = (Arc::clone(call.broker), call.broker.image());
+        let broker = Arc::clone(call.broker);
+        let image = call.broker.image();
         if let Some(why) = copy_among_topics(&request, &image) {
             return request.refuse(&Rejection::new(
                 call.version(),
@@ -51,8 +52,8 @@ impl Api for ShareGroupHeartbeatRequest {
             ));
         }
         let settings = broker.resolve_group(&image, &request.group_id);
-        let (timeout, mut interval) =
-            (settings.share_session_timeout, settings.share_heartbeat_interval);
+        let timeout = settings.share_session_timeout;
+        let mut interval = settings.share_heartbeat_interval;
         let caller = caller(
             &call,
             [&request.group_id, &request.member_id],

@@ -21,7 +21,8 @@ macro_rules! api {
             needs!(ClusterAction on Cluster);
 
             fn handle(call: Call<'_>, mut request: Self) -> Stage<$response> {
-                let (group, topics) = (std::sync::Arc::<str>::from(request.group_id.as_str()), std::mem::take(&mut request.topics));
+                let group = std::sync::Arc::<str>::from(request.group_id.as_str());
+                let topics = std::mem::take(&mut request.topics);
                 let input: fn(&Self, _) -> Request = $input;
                 let pending = Vec::from_iter(topics.into_iter().map(|topic| {
                     let calls = topic.partitions.into_iter().map(|item| {

@@ -25,7 +25,8 @@ impl Api for CreatePartitionsRequest {
     needs!(Alter on each Topic in topics(name));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<CreatePartitionsResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         let meter = Meter::of(&call).filter(|_| !request.validate_only);
         Stage::running(async move {
             let image = broker.image();

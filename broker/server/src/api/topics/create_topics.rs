@@ -61,7 +61,8 @@ impl Api for CreateTopicsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<CreateTopicsResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         let set = request.topics.iter().flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         let meter = Meter::of(&call).filter(|_| !request.validate_only);

@@ -64,10 +64,12 @@ impl Api for DeleteTopicsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteTopicsResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         let topics = requested(request, version);
-        let (meter, principal, address) =
-            (Meter::of(&call), call.peer.principal(), call.peer.address.ip());
+        let meter = Meter::of(&call);
+        let principal = call.peer.principal();
+        let address = call.peer.address.ip();
         Stage::running(async move {
             let image = broker.image();
             let admitted = topics.iter().map(|topic| {
@@ -80,7 +82,8 @@ impl Api for DeleteTopicsRequest {
                     .map(|()| topic.clone())
             });
             let is_kept = broker.config().topics.topic_delete_delay_ms > 0;
-            let (admitted, at) = (admitted.collect(), broker.date());
+            let admitted = admitted.collect();
+            let at = broker.date();
             let outcomes = match is_kept {
                 true => {
                     let by = Arc::clone(&principal);

@@ -53,7 +53,8 @@ impl Api for ElectLeadersRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ElectLeadersResponse> {
-        let (broker, version) = (Arc::clone(call.broker), call.version());
+        let broker = Arc::clone(call.broker);
+        let version = call.version();
         if !matches!(request.election_type, PREFERRED | UNCLEAN) {
             let message = format!("Unknown election type {}.", request.election_type);
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &message));

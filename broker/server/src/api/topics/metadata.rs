@@ -120,7 +120,8 @@ impl Api for MetadataRequest {
 
 fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse> {
     let version = call.version();
-    let (mut requested, image) = (requested(&request, version), call.broker.image());
+    let mut requested = requested(&request, version);
+    let image = call.broker.image();
     if has_early_ids(&request, version) {
         return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
     }
@@ -131,7 +132,8 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         .filter_map(|one| to_create(&image, &call.permissions, one))
         .filter(|_| is_within_quota(call))
         .collect();
-    let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
+    let broker = Arc::clone(call.broker);
+    let listener = Arc::clone(&call.peer.listener);
     let allowed = Allowed {
         cluster: operations::CLUSTER.if_requested(request.include_cluster_authorized_operations),
         topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),

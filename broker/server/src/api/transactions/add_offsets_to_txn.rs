@@ -19,7 +19,8 @@ impl Api for AddOffsetsToTxnRequest {
     needs!(Write on TransactionalId(transactional_id), Read on Group(group_id));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AddOffsetsToTxnResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         let response =
             |code: ErrorCode| AddOffsetsToTxnResponse::default().with_error_code(code.code());
         let respond = move |added: Result<(), ErrorCode>| {

@@ -84,7 +84,8 @@ impl Api for AddPartitionsToTxnRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AddPartitionsToTxnResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         if version >= INTER_BROKER_SINCE {
             let transactions = request.transactions.into_iter();
             let results: Vec<_> =

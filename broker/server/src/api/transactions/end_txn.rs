@@ -21,7 +21,8 @@ impl Api for EndTxnRequest {
     needs!(Write on TransactionalId(transactional_id));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<EndTxnResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         let producer = producer(request.producer_id, request.producer_epoch);
         let end = EndTransaction {
             id: TransactionalId::new(&request.transactional_id),

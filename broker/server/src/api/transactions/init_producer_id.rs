@@ -41,7 +41,8 @@ impl Api for InitProducerIdRequest {
         if id.as_ref().is_some_and(|id| id.is_empty()) {
             return Stage::Ready(failed(ErrorCode::InvalidRequest));
         }
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         let tenant = call.peer.tenant();
         Stage::running(async move {
             let fresh = match broker.coordinators.producer_ids.next(broker.epoch()).await {

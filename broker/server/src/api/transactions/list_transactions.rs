@@ -50,7 +50,8 @@ impl Api for ListTransactionsRequest {
             open_for: u64::try_from(request.duration_filter).ok().map(Duration::from_millis),
         };
         let pending = call.broker.coordinators.transactions.call_all(&list);
-        let (permissions, workers) = (call.permissions, call.broker.platform.workers.clone());
+        let permissions = call.permissions;
+        let workers = call.broker.platform.workers.clone();
         Stage::waiting(async move {
             let mut states = Vec::new();
             for TransactionListing { error, mut transactions } in in_turn(pending).await {

@@ -29,7 +29,8 @@ impl Api for TxnOffsetCommitRequest {
     needs!(Write on TransactionalId(transactional_id), Read on Group(group_id); Read on each Topic in topics(name));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<TxnOffsetCommitResponse> {
-        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let version = call.version();
+        let broker = Arc::clone(call.broker);
         if request.group_id.is_empty() {
             return Stage::Ready(respond(version, &request, |_, _| ErrorCode::InvalidGroupId));
         }

@@ -132,7 +132,8 @@ fn append(
     }
     let min_insync_replicas =
         topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
-    let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
+    let producer = producer(marker.producer_id, marker.producer_epoch);
+    let now = broker.date();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
     let silence = broker.peers.lease.silence();
     let all = AllReplicas { min_insync_replicas, silence, waiter: pending.waker() };

@@ -71,7 +71,8 @@ pub(in crate::link) async fn transactions(
     admin: &Admin,
     states: &[&str],
 ) -> Result<Vec<(String, TransactionDescription)>, Error> {
-    let (listed, mut all) = (list_transactions(admin, states).await?, Vec::new());
+    let listed = list_transactions(admin, states).await?;
+    let mut all = Vec::new();
     for listed in listed.chunks(CONCURRENT_MAX) {
         let describing: Vec<_> =
             listed.iter().map(|it| admin.describe_transaction(&it.id)).collect();

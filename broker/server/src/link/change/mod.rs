@@ -78,7 +78,8 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
 /// Returns what a link loses if it ends before the switch, as far as this cluster knows it without the source.
 async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<FailedPrecondition> {
     const SWITCH: &str = "Switch the link first.";
-    let (here, image) = (own_client(broker), broker.image());
+    let here = own_client(broker);
+    let image = broker.image();
     let partitions: Vec<_> =
         linked_topics(link, &image).flat_map(|it| partitions_of(it.0)).collect();
     let stable = ends(&here, &partitions, Isolation::ReadCommitted).await.unwrap_or_default();

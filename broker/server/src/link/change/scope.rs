@@ -104,7 +104,9 @@ fn sorted_topics(link: &str, image: &Image) -> Vec<(Arc<Topic>, LinkedTopic)> {
 
 /// Returns a client for this cluster, with the broker's credentials.
 pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
-    let (config, image, clock) = (broker.config(), broker.image(), broker.platform.clock);
+    let config = broker.config();
+    let image = broker.image();
+    let clock = broker.platform.clock;
     let listener = config.cluster.inter_broker.as_str();
     let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
     let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();

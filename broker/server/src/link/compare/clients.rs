@@ -154,7 +154,8 @@ impl Scope {
 }
 
 async fn offsets(admin: &Admin, groups: &BTreeSet<String>) -> Result<Offsets, Error> {
-    let (groups, mut all) = (Vec::from_iter(groups), Offsets::new());
+    let groups = Vec::from_iter(groups);
+    let mut all = Offsets::new();
     for groups in groups.chunks(CONCURRENT_MAX) {
         let fetching: Vec<_> = groups.iter().map(|group| admin.committed_offsets(group)).collect();
         for (group, fetched) in groups.iter().zip(join_all(fetching).await) {

@@ -56,7 +56,8 @@ impl Scope {
     pub(super) async fn starts_further_at_source(
         &self,
     ) -> Result<Option<FailedPrecondition>, Error> {
-        let (partitions, mut further) = (self.partitions(), Vec::new());
+        let partitions = self.partitions();
+        let mut further = Vec::new();
         let listed = listed_groups(&self.there, &self.source).await?;
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
             let ours = starts(&self.here, &group, &partitions).await?;

@@ -15,7 +15,8 @@ use super::{Copier, Work};
 impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
     pub(super) async fn align(&mut self, partitions: &[Work]) {
-        let (mut questions, mut pending) = (BTreeMap::new(), BTreeMap::new());
+        let mut questions = BTreeMap::new();
+        let mut pending = BTreeMap::new();
         for work in partitions {
             let (assigned, at) = work;
             let read = at.last_epoch;
@@ -75,7 +76,8 @@ impl Copier {
         let view = self.cluster.view();
         for work in partitions {
             let (assigned, at) = work;
-            let (id, key) = (&assigned.hosted.id, assigned.hosted.key());
+            let id = &assigned.hosted.id;
+            let key = assigned.hosted.key();
             let is_same_leader =
                 view.partition(id).is_some_and(|one| one.leader_epoch == assigned.source_epoch);
             let start = starts.as_ref().map(|starts| starts.get(id).map(Result::as_ref));
@@ -104,12 +106,14 @@ impl Copier {
 
     /// Truncates the log to `offset`, or restarts it there.
     async fn move_end(&mut self, (assigned, at): &Work, offset: Offset) {
-        let (hosted, at) = (&assigned.hosted, *at);
+        let hosted = &assigned.hosted;
+        let at = *at;
         let moving = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
             partition.align_with_source(at, offset, lower)
         });
         let moved = moving.await;
-        let (id, was) = (&hosted.id, at.end);
+        let id = &hosted.id;
+        let was = at.end;
         match moved {
             Ok(end) if end < was => {
                 self.source.metrics.truncated_records.add(was.get().abs_diff(end.get()));

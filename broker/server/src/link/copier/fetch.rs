@@ -86,7 +86,8 @@ impl Copier {
 
     /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
     fn bytes_max(&self) -> i32 {
-        let (spec, broker) = (&self.source.spec, &self.broker);
+        let spec = &self.source.spec;
+        let broker = &self.broker;
         let free = i64::try_from(broker.memory_pools.free()).unwrap_or(i64::MAX);
         let share = memory_share(free, broker.links.copiers.get());
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
@@ -135,7 +136,8 @@ impl Copier {
     ) -> (usize, Vec<Work>) {
         let mut pending: BTreeMap<Key, Work> =
             partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
-        let (mut bytes, mut out_of_range) = (0, Vec::new());
+        let mut bytes = 0;
+        let mut out_of_range = Vec::new();
         let image = self.broker.image();
         for topic in response.responses {
             // Depending on its version, a response has either names or ids.
@@ -169,7 +171,9 @@ impl Copier {
 
     async fn append(&mut self, work: &Work, data: PartitionData, sent_at: TimestampMs) {
         let (assigned, at) = work;
-        let (hosted, key, end) = (&assigned.hosted, assigned.hosted.key(), at.end);
+        let hosted = &assigned.hosted;
+        let key = assigned.hosted.key();
+        let end = at.end;
         let records = match self.batches(data.records.unwrap_or_default(), end).await {
             Ok(records) => records,
             Err(why) => {

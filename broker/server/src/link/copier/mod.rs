@@ -129,10 +129,12 @@ impl Copier {
 
     /// Decides on the next step of each partition, and forgets the partitions that are no longer assigned.
     fn plan(&mut self, partitions: &[Assigned]) -> FetchPlan {
-        let (known, now) = (std::mem::take(&mut self.states), Instant::now());
+        let known = std::mem::take(&mut self.states);
+        let now = Instant::now();
         let mut round = FetchPlan::default();
         for assigned in partitions {
-            let (hosted, key) = (&assigned.hosted, assigned.hosted.key());
+            let hosted = &assigned.hosted;
+            let key = assigned.hosted.key();
             let state = known.get(&key).copied().unwrap_or_default();
             self.states.insert(key, state);
             if state.paused_until.is_some_and(|until| now < until) {
@@ -186,7 +188,9 @@ impl Copier {
         let mut progress = self.source.progress.lock();
         let known = &mut progress.entry(key).or_default().problem;
         if known.as_ref() != Some(&problem) {
-            let (link, topic_id, partition) = (self.source.spec.name.as_str(), key.0, key.1);
+            let link = self.source.spec.name.as_str();
+            let topic_id = key.0;
+            let partition = key.1;
             tracing::debug!(link, %topic_id, %partition, problem, "cannot copy a partition");
             *known = Some(problem);
         }

@@ -54,7 +54,8 @@ impl ScrubPass {
             (bytes_of(&hosted), turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
         };
         let (bytes, turns) = partitions.blocking(plan).await.ok()?;
-        let (partitions, now) = (Arc::clone(partitions), Instant::now());
+        let partitions = Arc::clone(partitions);
+        let now = Instant::now();
         Some((
             Self { partitions, log_dir, bytes, measured_at: now, due: now, saved_at: now },
             turns,

@@ -116,7 +116,8 @@ impl Cache {
         let is_long = plan.limits.max_bytes.min(chunk.memory_bytes()) >= LONG_COPY_BYTES;
         let copy = self.workers.block_in_place_if(is_long, || chunk.copy(plan));
         if let Some(end) = copy.end() {
-            let (mut state, now) = (self.state.lock(), self.clock.instant());
+            let mut state = self.state.lock();
+            let now = self.clock.instant();
             let is_last = end >= plan.limits.up_to;
             if is_last {
                 state.streams.end(tenant, plan.partition, plan.from);
@@ -144,7 +145,8 @@ impl Cache {
 
     /// Logs an attempt to read records that the store should have.
     pub(crate) fn record_missing(&self, place: &dyn Display, problem: &dyn Display) {
-        let (mut next_warning, now) = (self.next_warning.lock(), self.clock.instant());
+        let mut next_warning = self.next_warning.lock();
+        let now = self.clock.instant();
         if now >= *next_warning {
             *next_warning = now.after(WARNING_INTERVAL);
             tracing::error!(
@@ -160,7 +162,8 @@ impl Cache {
         plan: &RemotePlan,
         find: impl FnOnce(&mut Lookup<'_>) -> Result<T, NotRead>,
     ) -> Result<T, NotRead> {
-        let (mut state, now) = (self.state.lock(), self.clock.instant());
+        let mut state = self.state.lock();
+        let now = self.clock.instant();
         let pace = state.streams.visit(tenant, plan.partition, plan.from, now);
         let window = pace.window(self.limits(&state).share, plan.limits.max_bytes);
         let found = find(&mut Lookup { inventory: &mut state.inventory, tenant, window, now });

@@ -54,8 +54,8 @@ impl IncrementalSegments {
         if self.series != series {
             *self = Self { series, ..Self::default() };
         }
-        let (workers, is_long) =
-            (&partitions.services.platform.workers, snapshots.len() >= LONG_PLAN);
+        let workers = &partitions.services.platform.workers;
+        let is_long = snapshots.len() >= LONG_PLAN;
         let (mut logs, unsent) =
             workers.block_in_place_if(is_long, || self.plan(partitions, snapshots));
         if let Some(uploader) = Uploader::of(partitions).filter(|_| !unsent.is_empty()) {
@@ -76,13 +76,15 @@ impl IncrementalSegments {
         partitions: &Partitions,
         snapshots: Vec<LogSnapshot>,
     ) -> (Vec<LogBackup>, Vec<Unsent>) {
-        let (series, services) = (self.series, &partitions.services);
+        let series = self.series;
+        let services = &partitions.services;
         let mut earlier = std::mem::take(&mut self.sent);
-        let (mut logs, mut unsent) = (Vec::with_capacity(snapshots.len()), Vec::new());
+        let mut logs = Vec::with_capacity(snapshots.len());
+        let mut unsent = Vec::new();
         for LogSnapshot { mut log, incremental_segment, last_stable, .. } in snapshots {
             if let Some((hosted, excerpt)) = incremental_segment {
-                let (origin, start) =
-                    ((log.leader_epoch, excerpt.truncations()), log.incremental_start);
+                let origin = (log.leader_epoch, excerpt.truncations());
+                let start = log.incremental_start;
                 let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));
                 let begin = || Sent::new(services.platform.random.seed(), origin, start);
                 let sent = sent.unwrap_or_else(begin);

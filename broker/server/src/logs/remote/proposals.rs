@@ -69,7 +69,8 @@ pub(in crate::logs) fn current_epoch(
 
 /// Runs until it is aborted.
 pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
-    let (queue, mut is_failing) = (&partitions.proposals, false);
+    let queue = &partitions.proposals;
+    let mut is_failing = false;
     loop {
         while queue.is_empty() {
             queue.added.notified().await;
@@ -127,7 +128,8 @@ impl Partitions {
         config: &TopicConfig,
     ) -> Option<RemoteProposal> {
         let is_compacted = partition.tier()?.log().is_compacted;
-        let (leader_epoch, offsets) = (partition.leader().ok()?.epoch(), partition.offsets());
+        let leader_epoch = partition.leader().ok()?.epoch();
+        let offsets = partition.offsets();
         let gives_up = if is_compacted {
             // Without further uploads, these remote segments would make the cleaner keep tombstones forever.
             !config.cleanup_policy.compact || !self.backs_up(hosted, config)

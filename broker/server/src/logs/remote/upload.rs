@@ -189,7 +189,8 @@ impl Uploader {
 
     /// Waits until the bucket takes no uploads, or failures have paused them for long.
     pub(super) async fn await_outage(&self) {
-        let (bucket, backoff) = (&self.remote.bucket, &self.remote.uploads.backoff);
+        let bucket = &self.remote.bucket;
+        let backoff = &self.remote.uploads.backoff;
         while bucket.takes_uploads() && backoff.rest(Instant::now()) <= SHORT_PAUSE {
             sleep(TICK).await;
         }
@@ -210,8 +211,10 @@ impl Uploader {
 
     /// Queues a partition for each step that it needs. Blocks.
     fn visit(&self, work_item: &WorkItem) {
-        let (hosted, config) = (&work_item.hosted, &*work_item.config);
-        let (partitions, uploads) = (&self.partitions, &self.remote.uploads);
+        let hosted = &work_item.hosted;
+        let config = &*work_item.config;
+        let partitions = &self.partitions;
+        let uploads = &self.remote.uploads;
         let Ok(partition) = hosted.lock_briefly() else { return };
         let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
         if !is_wanted && partition.tier().is_none() {

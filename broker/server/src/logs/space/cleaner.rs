@@ -171,7 +171,8 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 /// Warns once if this broker leads a log that cannot be compacted, because only the store has its older records.
 fn warn_of_history(hosted: &HostedPartition) {
     let Ok(partition) = hosted.lock_briefly() else { return };
-    let (is_leader, offsets) = (partition.leader().is_ok(), partition.offsets());
+    let is_leader = partition.leader().is_ok();
+    let offsets = partition.offsets();
     drop(partition);
     if is_leader
         && offsets.start < offsets.local_start
@@ -225,7 +226,8 @@ impl Cleaner<'_> {
 
     /// Examines a log. It stays on the dirty set unless only a change or a known time can make it need a round.
     fn job(&self, work_item: &WorkItem) -> Option<Job> {
-        let (hosted, config) = (&work_item.hosted, &work_item.config);
+        let hosted = &work_item.hosted;
+        let config = &work_item.config;
         if self.partitions.compactions.taken.lock().contains(&hosted.key())
             || self.partitions.compactions.damaged.lock().contains(&hosted.key())
         {

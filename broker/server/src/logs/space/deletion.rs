@@ -109,7 +109,8 @@ impl Partitions {
         }
         let removed = self.offload_confirmed((hosted, &mut *partition), reason, circumstances);
         if !removed.is_empty() {
-            let (from, to) = (removed.start, removed.end);
+            let from = removed.start;
+            let to = removed.end;
             debug!(partition = %hosted.id, %from, %to, ?reason, "removed the local copies of uploaded records");
             self.dirs[hosted.log_dir()].want_checkpoints();
         }

@@ -78,13 +78,15 @@ mod tests {
 
     fn set_budget(image: &mut Image, topic: usize, value: Option<&str>) {
         let name = TopicName::new(&format!("t{topic}")).expect("a legal name");
-        let (resource, key) = (ConfigResource::topic(&name), "retention.topic.bytes".into());
+        let resource = ConfigResource::topic(&name);
+        let key = "retention.topic.bytes".into();
         image.fold(&ConfigRecord { resource, key, value: value.map(Arc::from) }.into());
     }
 
     #[test]
     fn only_the_topics_with_new_overrides_are_resolved() {
-        let (mut image, mut expendable) = (Image::default(), Expendable::default());
+        let mut image = Image::default();
+        let mut expendable = Expendable::default();
         let mut follow = |image: &Image| {
             let resolved = Cell::new(0);
             expendable.follow(image.configs(), |_| {

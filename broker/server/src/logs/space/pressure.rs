@@ -134,7 +134,8 @@ async fn offload(
     let uploaded =
         partitions.blocking(|it| it.expendable_segments(limits, &Offloaded::new())).await;
     let (limits, logs) = uploaded.unwrap_or_default();
-    let (excess, in_store) = (bytes.relief(u64::MAX), size_of_all(&logs));
+    let excess = bytes.relief(u64::MAX);
+    let in_store = size_of_all(&logs);
     let mut wanted = oldest_starts(limits.clone(), &logs, excess);
     let offloaded: Offloaded = wanted.iter().map(|(_, it)| (key_of(it), it.start)).collect();
     if in_store < excess {
@@ -150,7 +151,8 @@ async fn offload(
     }
     ask_leaders(partitions, ONLY_OFFLOADS, wanted).await;
     let freed = in_store.min(excess);
-    let (used, free) = (bytes.used.saturating_sub(freed), bytes.free + freed);
+    let used = bytes.used.saturating_sub(freed);
+    let free = bytes.free + freed;
     (Capacity { used, free, ..bytes }, offloaded)
 }
 

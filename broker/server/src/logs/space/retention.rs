@@ -79,7 +79,8 @@ impl Partitions {
     pub(in crate::logs) fn delete_old_segments(&self, log_dir: LogDirId) {
         let _pass = self.dirs[log_dir].retention.lock();
         let state = |partition: &Partition| {
-            let (log, start) = (partition.log(), partition.decided_start());
+            let log = partition.log();
+            let start = partition.decided_start();
             (start, log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
         };
         for work_item in self.visits(MaintenanceTask::Retention, log_dir) {

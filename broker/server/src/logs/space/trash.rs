@@ -384,7 +384,8 @@ mod tests {
 
     #[test]
     fn a_deletion_from_a_backup_counts_from_the_start_of_the_restored_cluster() {
-        let (undated, start) = ([(DELETION, TimestampMs::NONE)], Instant::default());
+        let undated = [(DELETION, TimestampMs::NONE)];
+        let start = Instant::default();
         let mut expiry = Expiry::new(&undated);
         expiry.follow(undated.to_vec(), start);
         assert_eq!(expiry.misdated(start, TODAY), [(DELETION, TODAY)]);

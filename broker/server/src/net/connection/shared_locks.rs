@@ -58,7 +58,8 @@ async fn serve(node: &Node, stream: DuplexStream) -> Closed {
     });
     let permit = counts.enter(address.ip(), 1, false).expect("a slot is free");
     let peer = ClientConnection::new(address, "PLAINTEXT".into(), Arc::default());
-    let (origin, logins) = (peer.origin(), broker.memory_pools().of(&peer.tenant()));
+    let origin = peer.origin();
+    let logins = broker.memory_pools().of(&peer.tenant());
     let requests = Box::new((Dispatcher::new(Arc::clone(broker)), peer));
     let (_shutdown, stopping) = watch::channel(false);
     let connection =
@@ -142,7 +143,8 @@ fn has_records(response: &FetchResponse) -> bool {
 
 /// Repeats a request. Returns the number of locks taken, and how many of them the passing of time may explain.
 async fn count(mut request: impl AsyncFnMut() -> bool) -> (u64, u64) {
-    let (began, before) = (Instant::now(), shared_locks_taken());
+    let began = Instant::now();
+    let before = shared_locks_taken();
     for _ in 0..REQUESTS {
         assert!(request().await, "the request succeeds");
     }

@@ -45,7 +45,8 @@ impl BrokerBalancer {
 
     /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be settled.
     pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
-        let (image, clock) = (broker.image(), broker.platform.clock);
+        let image = broker.image();
+        let clock = broker.platform.clock;
         if live(&image).next() != Some(broker.node_id) {
             *self = Self::default();
         } else if self.is_busy() {
@@ -67,7 +68,8 @@ impl BrokerBalancer {
     /// Reports a batch that takes long, and cancels its moves to brokers that no longer accept records. Such a move would block all
     /// further balancing.
     pub(super) async fn supervise(&mut self, broker: &Broker) {
-        let (image, now) = (broker.image(), broker.platform.clock.instant());
+        let image = broker.image();
+        let now = broker.platform.clock.instant();
         let interval = broker.config().replication.cluster_balance_interval;
         let max_wait = interval.saturating_mul(TIMEOUT_INTERVALS);
         if self.started.is_empty() || now.since(self.supervised_at) < max_wait {
@@ -84,7 +86,8 @@ impl BrokerBalancer {
             }
             if one.added().any(is_gone) {
                 warn!(partition = %id, "automatic balancing is cancelling a move to an unavailable broker");
-                let (topic, partition) = (id.topic.to_string(), id.partition);
+                let topic = id.topic.to_string();
+                let partition = id.partition;
                 partitions.push(Reassign { topic, partition, replicas: None });
             } else {
                 info!(partition = %id, "automatic balancing is waiting for a move; `sapwood cluster moves` shows its progress");
@@ -114,7 +117,8 @@ impl BrokerBalancer {
         let is_overloaded = self.overloads.note(imbalance.overloaded);
         if self.pace.end_check(open, imbalance.is_significant || is_overloaded) {
             self.overloads = Overloads::default();
-            let (partitions, bytes) = (moves.len(), moves.iter().map(Move::bytes).sum::<u64>());
+            let partitions = moves.len();
+            let bytes = moves.iter().map(Move::bytes).sum::<u64>();
             info!(partitions, bytes, "automatic balancing has begun");
             self.waiting = moves.into();
         }
@@ -138,7 +142,8 @@ impl BrokerBalancer {
             rooms.insert(id, left.ok_or_else(|| format!("broker {id} is running out of space"))?);
         }
         let moves = batch.iter().map(|Move { partition: before, replicas }| {
-            let (topic, partition) = (before.id.topic.to_string(), before.id.partition);
+            let topic = before.id.topic.to_string();
+            let partition = before.id.partition;
             (
                 Reassign { topic, partition, replicas: Some(replicas.clone()) },
                 before.replicas.clone(),
@@ -148,7 +153,8 @@ impl BrokerBalancer {
         outcome.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
         for Move { partition: before, replicas } in &batch {
             let ids = |ids: &[NodeId]| ids.iter().map(|id| id.get()).collect::<Vec<_>>();
-            let (from, to) = (ids(&before.replicas), ids(replicas));
+            let from = ids(&before.replicas);
+            let to = ids(replicas);
             info!(partition = %before.id, ?from, ?to, "automatic balancing is reassigning a partition");
         }
         (self.started, self.supervised_at) = (batch, broker.platform.clock.instant());

@@ -18,7 +18,8 @@ pub(super) struct DiskBalancer {
 impl DiskBalancer {
     /// Looks for an imbalance if a check is due, and starts the moves that correct it.
     pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
-        let (config, now) = (broker.config(), broker.platform.clock.instant());
+        let config = broker.config();
+        let now = broker.platform.clock.instant();
         let interval = config.replication.cluster_balance_interval;
         let is_live = broker.image().brokers().may_lead(broker.node_id);
         if config.cluster.log_dirs.len() < 2 || !is_live || !self.pace.begin_check(now, interval) {
@@ -33,7 +34,8 @@ impl DiskBalancer {
         let is_significant = DiskMove::are_significant(&moves, &disks);
         if self.pace.end_check(disks.into_iter().map(|disk| disk.path).collect(), is_significant) {
             self.pace.rest(now);
-            let (replicas, bytes) = (moves.len(), moves.iter().map(|one| one.bytes).sum::<u64>());
+            let replicas = moves.len();
+            let bytes = moves.iter().map(|one| one.bytes).sum::<u64>();
             info!(replicas, bytes, "automatic balancing is moving replicas between log dirs");
             drop(broker.blocking(move |broker| start(broker, &moves)).await);
         }

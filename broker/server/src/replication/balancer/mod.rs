@@ -30,7 +30,8 @@ const VERSION: i16 = 5;
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    let (mut brokers, mut disks) = (BrokerBalancer::default(), DiskBalancer::default());
+    let mut brokers = BrokerBalancer::default();
+    let mut disks = DiskBalancer::default();
     loop {
         sleep(TICK).await;
         let config = broker.config();

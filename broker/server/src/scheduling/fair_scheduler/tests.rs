@@ -145,7 +145,8 @@ fn unauthenticated_clients_are_separated_by_address() {
 
 #[test]
 fn an_event_during_the_check_of_a_turn_does_not_end_it() {
-    let (status, is_over) = (Status(AtomicU8::new(RUNNING)), AtomicBool::new(false));
+    let status = Status(AtomicU8::new(RUNNING));
+    let is_over = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
             while !is_over.load(Ordering::Relaxed) {

@@ -130,7 +130,8 @@ impl Batches {
 impl std::fmt::Display for Batches {
     /// Formats the slice like Java's `FileRecords`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (size, file) = (self.size, self.path.display());
+        let size = self.size;
+        let file = self.path.display();
         write!(f, "FileRecords(size={size}, file={file}, start=0, end={})", i32::MAX)
     }
 }

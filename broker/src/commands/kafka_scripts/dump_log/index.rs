@@ -48,7 +48,8 @@ impl OffsetEntries {
     }
 
     fn check(&self, path: &Path) -> Result<(), JavaException> {
-        let (path, base) = (absolute(path), self.base);
+        let path = absolute(path);
+        let base = self.base;
         let last = self.entries.last().map_or(base, |(offset, _)| *offset);
         if !self.entries.is_empty() && last < base {
             let message = format!(

@@ -31,7 +31,8 @@ pub(super) fn dump(
         data: data.then_some(decoder),
         metadata: !parsed.has(options::SKIP_RECORD_METADATA),
     };
-    let (mut valid, mut last) = (0, -1);
+    let mut valid = 0;
+    let mut last = -1;
     while let Some(framed) = batches.next()? {
         match framed {
             Framed::Present { batch, magic } => {
@@ -63,7 +64,8 @@ fn heading(path: &Path, output: &mut Output) -> Result<(), JavaException> {
     } else if let Some(stem) = name.strip_suffix(".checkpoint") {
         let (offset, epoch) = stem.split_once('-').unwrap_or((stem, ""));
         let number = |text: &str| text.parse::<i64>().unwrap_or(0);
-        let (offset, epoch) = (number(offset), number(epoch));
+        let offset = number(offset);
+        let epoch = number(epoch);
         output.line(format!("Snapshot end offset: {offset}, epoch: {epoch}"));
     } else {
         output.line(format!("Log starting offset: {}", base_offset(path)?));
@@ -118,7 +120,8 @@ fn old_line(bytes: &[u8], position: u64) -> String {
     let timestamp = if magic == 0 { -1 } else { long(18) };
     let codec = Compression::from_bits(attributes & 7).map_or("unknown", Compression::name);
     let valid = bytes.get(16..).is_some_and(|covered| crc32fast::hash(covered) == crc);
-    let (offset, size) = (long(0), bytes.len());
+    let offset = long(0);
+    let size = bytes.len();
     format!(
         "offset: {offset} position: {position} {kind}: {timestamp} size: {size} magic: {magic} compresscodec: {codec} \
          crc: {crc} isvalid: {valid}"

@@ -91,7 +91,8 @@ pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, JavaException> {
 }
 
 fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(), JavaException> {
-    let (stored, wanted) = (found.node_id, config.cluster.node_id);
+    let stored = found.node_id;
+    let wanted = config.cluster.node_id;
     if stored == wanted {
         return Ok(());
     }
@@ -155,12 +156,14 @@ pub(super) fn format(
             (true, false) => "metadata",
             (true, true) => "dynamic metadata voter",
         };
-        let (dir, version) = (dir.as_path(), wanted.release.0);
+        let dir = dir.as_path();
+        let version = wanted.release.0;
         output.line(format!(
             "Formatting {kind} directory {} with metadata.version {version}.",
             dir.display()
         ));
-        let (is_metadata, node_id) = (dir == metadata, config.cluster.node_id);
+        let is_metadata = dir == metadata;
+        let node_id = config.cluster.node_id;
         let initial = wanted.initial.as_ref().filter(|_| is_metadata);
         make(dir, node_id, &cluster_id, initial)?;
         if is_metadata {

@@ -26,7 +26,8 @@ pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release,
         (name, None) => releases::release(name.unwrap_or(LATEST), true)?,
     };
     if !is_supported(METADATA_VERSION, release.1) {
-        let (name, (oldest, ..)) = (release.0, releases::at_level(MetadataVersion::FIRST.level())?);
+        let name = release.0;
+        let (oldest, ..) = releases::at_level(MetadataVersion::FIRST.level())?;
         return Err(terse(format!(
             "metadata.version {name} is not supported: use {oldest} to {LATEST}, or leave the option out."
         )));

@@ -103,7 +103,8 @@ fn format(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
             "Because controller.quorum.voters is not set on this controller, you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.".into(),
         ));
     }
-    let (name, users) = (parsed.text(&options::RELEASE_VERSION), parsed.texts(&options::ADD_SCRAM));
+    let name = parsed.text(&options::RELEASE_VERSION);
+    let users = parsed.texts(&options::ADD_SCRAM);
     let release = levels::chosen(name.as_deref(), &parsed.texts(&options::FEATURE))?;
     let levels = levels::lowered(release, !users.is_empty())?;
     let bootstrap = BootstrapMetadata::new(&users, levels).map_err(|text| {

@@ -49,7 +49,8 @@ fn print(
     options: &Options,
     printer: &mut Printer<'_>,
 ) -> io::Result<()> {
-    let (header, crc) = (batch.header(), batch.verify_crc());
+    let header = batch.header();
+    let crc = batch.verify_crc();
     let intact = crc.is_ok();
     printer.item("batch", || text(position, header), || fields(position, header, intact))?;
     if let Err(error) = crc {
@@ -86,7 +87,8 @@ fn text(position: u64, header: &BatchHeader) -> String {
         text.push_str(&format!("  {}", compression.name()));
     }
     if header.has_producer_id() {
-        let (id, epoch) = (header.producer_id, header.producer_epoch);
+        let id = header.producer_id;
+        let epoch = header.producer_epoch;
         text.push_str(&format!("  producer {id} epoch {epoch} seq {}", header.base_sequence));
     }
     for (word, holds) in [

@@ -54,7 +54,8 @@ pub(super) fn transactions(path: &Path, base: Offset, printer: &mut Printer<'_>)
     };
     for aborted in index.entries() {
         let text = || {
-            let (first, marker) = (aborted.first_offset, aborted.marker_offset);
+            let first = aborted.first_offset;
+            let marker = aborted.marker_offset;
             format!("producer {} aborted {first}..{marker}", aborted.producer_id)
         };
         let fields = || {
@@ -76,7 +77,8 @@ pub(super) fn epochs(path: &Path, printer: &mut Printer<'_>) -> io::Result<()> {
         Err(error) => return printer.damage(None, &error.to_string()),
     };
     for start in epochs.starts() {
-        let (epoch, offset) = (start.epoch, start.start_offset);
+        let epoch = start.epoch;
+        let offset = start.start_offset;
         let text = || format!("epoch {epoch} from offset {offset}");
         let fields = || json!({"epoch": epoch.get(), "start_offset": offset.get()});
         printer.item("epoch", text, fields)?;
@@ -102,7 +104,8 @@ pub(super) fn identity(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
     let cluster = identity.cluster_id.map(|id| id.to_string());
     let directory = identity.directory_id.map(|id| id.to_string());
     let text = || {
-        let (cluster, node) = (cluster.as_deref().unwrap_or("none"), identity.node_id);
+        let cluster = cluster.as_deref().unwrap_or("none");
+        let node = identity.node_id;
         let directory = directory.as_deref().unwrap_or("none");
         format!("cluster {cluster}  node {node}  directory {directory}")
     };

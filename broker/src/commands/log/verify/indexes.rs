@@ -93,7 +93,8 @@ fn entries<E: Entry>(
 }
 
 fn offset_entry(entry: &OffsetEntry, scan: &Scan) -> Option<String> {
-    let (position, offset) = (entry.position, entry.last_offset);
+    let position = entry.position;
+    let offset = entry.last_offset;
     if position >= scan.readable && !scan.problems.is_empty() {
         // The entry points into an unreadable part of the segment, which has already been reported.
         return None;
@@ -119,7 +120,8 @@ fn running_maximum(batches: &[BatchSummary]) -> Vec<TimestampMs> {
 }
 
 fn time_entry(entry: &TimeEntry, scan: &Scan, max_timestamps: &[TimestampMs]) -> Option<String> {
-    let (offset, indexed) = (entry.offset, entry.timestamp);
+    let offset = entry.offset;
+    let indexed = entry.timestamp;
     let last = scan.batches.last().map(|seen| seen.last_offset);
     if last.is_none_or(|last| offset > last) {
         let readable = scan.problems.is_empty();

@@ -26,7 +26,8 @@ pub(super) fn verify(dir: &Path, progress: &mut Progress) -> io::Result<Option<P
     };
     let mut report = PartitionReport { dir: dir.to_owned(), ..PartitionReport::default() };
     let bases: Vec<Offset> = of_kind(&files, FileKind::Log).map(|(base, _)| base).collect();
-    let (mut state, mut first_offsets) = (ScanState::default(), Vec::new());
+    let mut state = ScanState::default();
+    let mut first_offsets = Vec::new();
     let mut previous_end = None;
     for base in &bases {
         // Kafka's compaction may remove the end of a segment. Sapwood's keeps it.

@@ -102,7 +102,8 @@ impl Scan {
         let placed = |what| Problem::of(path, what).at(position).offset(header.base_offset);
         self.problems.extend(problems.into_iter().flatten().map(placed));
         if self.state.epoch != Some(header.partition_leader_epoch) {
-            let (epoch, offset) = (header.partition_leader_epoch, header.base_offset);
+            let epoch = header.partition_leader_epoch;
+            let offset = header.base_offset;
             self.epochs.push(FirstOffset { epoch, offset });
         }
         let follows = self.state.last_offset.map(|last| last.get() + 1);
@@ -149,7 +150,8 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
         Ok(records) => records,
         Err(error) => return Some(error.to_string()),
     };
-    let (mut count, mut previous) = (0, None);
+    let mut count = 0;
+    let mut previous = None;
     for record in records {
         let offset = match record {
             Ok(record) => record.offset,

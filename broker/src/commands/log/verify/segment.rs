@@ -42,7 +42,8 @@ fn attempt(
     progress: &mut Progress,
 ) -> io::Result<Scan> {
     let path = |kind: FileKind| kind.path(dir, base);
-    let (offsets, times) = (path(FileKind::OffsetIndex), path(FileKind::TimeIndex));
+    let offsets = path(FileKind::OffsetIndex);
+    let times = path(FileKind::TimeIndex);
     let indexes = Indexes::read(&offsets, &times, base)?;
     let mut read = scan(&path(FileKind::Log), base, state, newest, progress)?;
     let problems = indexes.verify(&offsets, &times, &read);

@@ -193,7 +193,8 @@ pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
         voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
     });
-    let (left, voters) = (left.count(), quorum.voters.len());
+    let left = left.count();
+    let voters = quorum.voters.len();
     let problem = (left <= voters / 2)
         .then(|| format!("{left} of {voters} voters would remain, which is not a majority"));
     let problem =
@@ -226,7 +227,8 @@ async fn disks_of(admin: &Admin, id: NodeId) -> Vec<String> {
 pub(crate) fn full(dir: &LogDir, reserve: u64) -> Option<String> {
     let usable = u64::try_from(dir.usable_bytes?).ok()?;
     (usable < reserve.saturating_add(reserve / 4)).then(|| {
-        let (free, reserve) = (size(usable), size(reserve));
+        let free = size(usable);
+        let reserve = size(reserve);
         let or = if usable == 0 { ", or it has no inodes left (df -i)" } else { "" };
         format!("{} is full: {free} is free, and storage.min.free.bytes is {reserve}{or}", dir.path)
     })
@@ -240,7 +242,8 @@ fn lost(dir: &LogDir) -> Option<String> {
 }
 
 fn nearly_full(dir: &LogDir) -> Option<String> {
-    let (usable, total) = (dir.usable_bytes?, dir.total_bytes?);
+    let usable = dir.usable_bytes?;
+    let total = dir.total_bytes?;
     (usable < FREE_ENOUGH && usable < total / FREE_FRACTION_MIN).then(|| {
         let free = u64::try_from(usable).map(size).unwrap_or_default();
         format!("{} has only {free} left", dir.path)

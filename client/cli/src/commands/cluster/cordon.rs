@@ -45,7 +45,8 @@ impl Cordon {
         cordons: bool,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let (admin, id) = (self.brokers.admin()?, NodeId(self.broker));
+        let admin = self.brokers.admin()?;
+        let id = NodeId(self.broker);
         let is_up = registered(&admin, id).await?;
         let (value, what) = match self.log_dirs.is_empty() {
             true => (if cordons { ALL } else { "" }.to_owned(), format!("broker {id}")),

@@ -101,17 +101,19 @@ impl Moves {
 
 impl List {
     async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, mut estimator) = (self.brokers.admin()?, Estimator::default());
+        let admin = self.brokers.admin()?;
+        let mut estimator = Estimator::default();
         if self.watch.is_on() {
             let show = async |out: &mut (dyn Write + Send)| {
-                let (settings, moves) =
-                    (MoveSettings::read(&admin).await?, Moving::all(&admin).await?);
+                let settings = MoveSettings::read(&admin).await?;
+                let moves = Moving::all(&admin).await?;
                 let outlook = estimator.update(Instant::now(), &moves, settings);
                 self.print(out, &moves, settings, outlook).map(ControlFlow::Continue)
             };
             return self.watch.repeat(out, show).await;
         }
-        let (settings, moves) = (MoveSettings::read(&admin).await?, Moving::all(&admin).await?);
+        let settings = MoveSettings::read(&admin).await?;
+        let moves = Moving::all(&admin).await?;
         self.print(out, &moves, settings, estimator.update(Instant::now(), &moves, settings))
     }
 

@@ -82,7 +82,8 @@ impl<'a> Plan<'a> {
 
     /// Describes the plan in a phrase that begins with a verb. Returns `None` if it moves nothing.
     pub(super) fn action(&self) -> Option<String> {
-        let (moves, local) = (self.planner.moves(), self.disks.values().flatten());
+        let moves = self.planner.moves();
+        let local = self.disks.values().flatten();
         let bytes = moves.iter().map(Move::bytes).chain(local.clone().map(|one| one.bytes)).sum();
         let reassign = format!("reassign {}", counted(moves.len(), "partition"));
         let relocate =

@@ -55,7 +55,8 @@ impl Moving {
 
     /// Lists the moves in a survey.
     pub(super) fn among(survey: &Survey) -> Vec<Self> {
-        let (sizes, mut replicas) = (survey.sizes(), BTreeMap::new());
+        let sizes = survey.sizes();
+        let mut replicas = BTreeMap::new();
         for (id, dir) in
             survey.brokers.iter().flat_map(|(id, one)| one.dirs.iter().map(|dir| (*id, dir)))
         {
@@ -150,7 +151,8 @@ impl Estimator {
             self.samples.pop_front();
         }
         self.samples.push_back((now, sample));
-        let ((began, first), (_, last)) = (&self.samples[0], &self.samples[self.samples.len() - 1]);
+        let (began, first) = &self.samples[0];
+        let (_, last) = &self.samples[self.samples.len() - 1];
         let each =
             last.keys().map(|lane| outlook(*lane, [first, last], now - *began, settings.rate));
         each.max().unwrap_or(Outlook::Unknown)
@@ -225,7 +227,8 @@ mod tests {
 
     /// Returns the outlook after samples of (second, size, copied bytes), with a throttle of 100 bytes per second.
     fn after(samples: &[(u64, u64, u64)]) -> Option<Outlook> {
-        let (mut estimator, start) = (Estimator::default(), Instant::now());
+        let mut estimator = Estimator::default();
+        let start = Instant::now();
         let topic = TopicName::new("t").expect("a valid name");
         let partition = TopicPartition { topic, partition: PartitionIndex(0) };
         let settings = MoveSettings { rate: Some(100), ..MoveSettings::default() };

@@ -80,7 +80,8 @@ pub struct Forget {
 
 impl Drain {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, mut leaving) = (self.moving.brokers.admin()?, BTreeMap::new());
+        let admin = self.moving.brokers.admin()?;
+        let mut leaving = BTreeMap::new();
         for id in self.leaving.iter().copied().map(NodeId) {
             leaving.insert(id, registered(&admin, id).await?);
         }
@@ -314,7 +315,9 @@ impl MoveArgs {
 
 /// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it outlasts the restart of a broker.
 async fn wait(admin: &Admin) -> Result<(), Failure> {
-    let (mut estimator, mut status, mut failures) = (Estimator::default(), Status::default(), 0);
+    let mut estimator = Estimator::default();
+    let mut status = Status::default();
+    let mut failures = 0;
     loop {
         match Moving::all(admin).await {
             Ok(moves) if moves.is_empty() => return Ok(()),
@@ -363,7 +366,8 @@ pub(in crate::commands) async fn registered(admin: &Admin, id: NodeId) -> Result
 
 impl Forget {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, node) = (self.brokers.admin()?, NodeId(self.node));
+        let admin = self.brokers.admin()?;
+        let node = NodeId(self.node);
         let quorum = admin.quorum().await?;
         let voter = quorum.voters.iter().find(|voter| voter.node == node);
         let is_up = match registered(&admin, node).await {

@@ -132,7 +132,8 @@ impl Plan {
             Unit::Rate.of(rate * (record_size + RECORD_OVERHEAD_BYTES) / ratio),
             format!("{rate} records/s × ({record_size} B + {RECORD_OVERHEAD_BYTES} B overhead) / {ratio} compression ratio"),
         );
-        let (count, each) = (f64::from(brokers), Unit::Rate.of(PARTITION_BYTES_PER_SECOND));
+        let count = f64::from(brokers);
+        let each = Unit::Rate.of(PARTITION_BYTES_PER_SECOND);
         let (partitions, arithmetic) = match self.partitions {
             Some(given) => (given.into(), "given".to_owned()),
             None => (
@@ -184,7 +185,8 @@ impl Plan {
     /// Computes the figures of one broker after another has failed. Returns its number of replicas.
     fn per_broker(&self, sheet: &mut Sheet, totals: &Totals) -> Amount {
         let Totals { write, partitions, stored, serving, storing } = *totals;
-        let (factor, consumers) = (f64::from(self.replicas), f64::from(self.consumers));
+        let factor = f64::from(self.replicas);
+        let consumers = f64::from(self.consumers);
         let copies = counted(self.replicas.into(), "replica");
         let replicas = Unit::Count.of(partitions.value * factor / storing.value);
         let basis = match replicas.value > REPLICAS_PER_BROKER as f64 {
@@ -234,8 +236,8 @@ impl Plan {
         );
         let records = self.records_per_second * f64::from(self.replicas) / totals.storing.value;
         let replicas = Unit::Count.of(replicas.value.min(records * CHECKPOINT_SECONDS));
-        let (syncs, each) =
-            (Unit::Count.of(records.min(SYNCS_PER_SECOND)), Unit::Bytes.of(WRITE_BYTES));
+        let syncs = Unit::Count.of(records.min(SYNCS_PER_SECOND));
+        let each = Unit::Bytes.of(WRITE_BYTES);
         sheet.step(
             "iops_per_broker",
             Unit::Count.of(syncs.value + replicas.value * CHECKPOINT_WRITES_PER_SECOND + rate.value / each.value),

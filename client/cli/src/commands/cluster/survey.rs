@@ -250,7 +250,8 @@ pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
 /// Returns a new client that begins with the first address to respond, among the bootstrap addresses and the brokers that `cluster`
 /// knows. A client tries its addresses in order, and would wait for each broker that hangs.
 async fn first_responding(cluster: &Cluster) -> Admin {
-    let (given, view) = (cluster.options(), cluster.view());
+    let given = cluster.options();
+    let view = cluster.view();
     let mut options = given.clone();
     let known = view.brokers.values().map(|broker| &broker.address);
     options.bootstrap.extend(known.filter(|address| !given.bootstrap.contains(address)).cloned());

@@ -46,7 +46,8 @@ pub(super) struct Finding {
 
 impl Finding {
     pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
-        let (check, detail) = (check.into(), detail.into());
+        let check = check.into();
+        let detail = detail.into();
         Self { check, verdict: CheckStatus::Ok, detail, advice: None, has_sentences: false }
     }
 

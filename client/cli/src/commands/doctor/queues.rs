@@ -19,7 +19,8 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
     let groups = Vec::from_iter(listed.into_iter().filter(ListedGroup::is_share).take(GROUPS_MAX));
     let mut findings = Vec::new();
     for ListedGroup { group, .. } in &groups {
-        let (check, queues) = (format!("share group {group}"), admin.queues(group).await);
+        let check = format!("share group {group}");
+        let queues = admin.queues(group).await;
         findings.extend(queues.error.iter().map(|error| Finding::failed(&check, error)));
         let obstacles =
             queues.partitions.values().flat_map(|it| &it.records).flat_map(|it| &it.obstacles);

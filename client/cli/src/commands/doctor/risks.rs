@@ -50,7 +50,8 @@ pub(super) async fn certificate(options: &ClusterOptions, at: &Address) -> Optio
 
 /// Checks the replication of each topic. A single broker has nothing to check.
 pub(super) async fn of_topics(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let (brokers, topics) = (survey.broker_count, &survey.view.topics);
+    let brokers = survey.broker_count;
+    let topics = &survey.view.topics;
     if brokers < 2 {
         return Vec::new();
     }

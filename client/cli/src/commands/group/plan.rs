@@ -121,7 +121,8 @@ mod tests {
 
     #[test]
     fn new_offsets_stay_within_the_partition() {
-        let (start, end) = (Offset(5), Offset(10));
+        let start = Offset(5);
+        let end = Offset(10);
         assert_eq!(within(Offset(3), start, end).0, Offset(5));
         assert_eq!(within(Offset(11), start, end).0, Offset(10));
         assert_eq!(within(Offset(10), start, end), (Offset(10), None));

@@ -40,7 +40,8 @@ impl<'a> Progress<'a> {
         let partitions: BTreeSet<&TopicPartition> =
             readers.keys().copied().chain(committed.keys()).chain(shared.keys()).collect();
         let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
-        let (cluster, wanted) = (admin.cluster(), TopicSelection::Topics(Vec::from_iter(topics)));
+        let cluster = admin.cluster();
+        let wanted = TopicSelection::Topics(Vec::from_iter(topics));
         let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
         // Leave out offline partitions, because asking for their offsets would take until the timeout.
         let is_online =

@@ -20,7 +20,8 @@ const REASONS: &[Column] = &[Column::text("partition"), Column::prose("reason").
 
 /// Adds the partitions to a page, and the reasons why their records are unfinished.
 pub(super) fn add(page: Page, group: &GroupDescription, queues: &Queues) -> Page {
-    let (mut partitions, mut reasons) = (Listing::new(PARTITIONS), Listing::new(REASONS));
+    let mut partitions = Listing::new(PARTITIONS);
+    let mut reasons = Listing::new(REASONS);
     for (of, state) in &queues.partitions {
         let count = |get: fn(&Queue) -> i64| Cell::from(state.records.as_ref().map(get));
         partitions.row([

@@ -28,7 +28,8 @@ pub struct Finish {
 
 impl Finish {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, name) = (self.brokers.admin()?, &self.name);
+        let admin = self.brokers.admin()?;
+        let name = &self.name;
         require_link(&admin, name).await?;
         // Do not ask the user to confirm a change that the broker would reject.
         let expected = self.submit(&admin, true).await?;
@@ -50,7 +51,9 @@ impl Finish {
 
     /// Returns the losses that `--force` accepts.
     async fn submit(&self, admin: &Admin, dry_run: bool) -> Result<Vec<String>, Failure> {
-        let (link, action, force) = (self.name.clone(), LinkAction::Finish, self.force);
+        let link = self.name.clone();
+        let action = LinkAction::Finish;
+        let force = self.force;
         let checks =
             submit(admin, LinkChange { link, action, dry_run, force, fence: false }).await?;
         let failed: Vec<String> = checks.iter().filter(|check| !check.passed).map(reason).collect();

@@ -84,7 +84,8 @@ impl Switch {
 
 /// Sends a change, and returns its checks.
 pub(super) async fn submit(admin: &Admin, change: LinkChange) -> Result<Vec<LinkCheck>, Failure> {
-    let (link, dry_run) = (change.link.clone(), change.dry_run);
+    let link = change.link.clone();
+    let dry_run = change.dry_run;
     admin.change_link(change).await.map_err(|error| match error.kind() {
         // The broker may have made the change before the connection was lost.
         Kind::Unreachable if !dry_run => Failure::from(error)
@@ -95,7 +96,8 @@ pub(super) async fn submit(admin: &Admin, change: LinkChange) -> Result<Vec<Link
 
 /// Repeats the checks until they pass or the time is up. The change itself then runs them once more.
 async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Result<(), Failure> {
-    let (started, mut reported) = (Instant::now(), String::new());
+    let started = Instant::now();
+    let mut reported = String::new();
     while started.elapsed() < limit {
         let checks = admin.change_link(LinkChange { dry_run: true, ..change.clone() }).await?;
         let Some(failed) = checks.iter().find(|check| !check.passed) else { break };

@@ -116,7 +116,8 @@ impl Create {
     }
 
     fn topic(&self) -> NewTopic {
-        let (replicas, configs) = (self.replicas, self.configs.clone());
+        let replicas = self.replicas;
+        let configs = self.configs.clone();
         NewTopic { replicas, configs, ..NewTopic::new(&self.name) }
             .partitions(self.partitions.unwrap_or(1))
     }
@@ -151,7 +152,8 @@ impl Create {
         let mut values = self.given()?;
         for (key, value) in &values {
             let Some(own) = current.own(key).filter(|own| own != value) else { continue };
-            let (group, option) = (self.group(), shell_word(&format!("{key}={value}")).to_string());
+            let group = self.group();
+            let option = shell_word(&format!("{key}={value}")).to_string();
             return Err(Failure::existing(format!("group \"{group}\" already has {key}={own}"))
                 .advise(command_line("sapwood group config set", group, &option)));
         }

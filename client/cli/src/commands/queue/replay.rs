@@ -92,7 +92,8 @@ impl Replay {
 
     /// Replays until the end, or until a signal arrives.
     async fn replay(&self, report: &mut Report) -> Result<(), Failure> {
-        let (plan, admin) = (self.plan(), self.brokers.admin()?);
+        let plan = self.plan();
+        let admin = self.brokers.admin()?;
         let mut signals = Signals::with_hangup();
         let mut run = tokio::select! {
             run = plan.start(&admin, report) => run.map_err(|error| self.failure(error))?,
@@ -148,7 +149,8 @@ impl Replay {
         }
         let mut failures = Listing::new(FAILURES).whole();
         for it in &report.failures {
-            let (topic, index) = (&it.partition.topic, it.partition.partition);
+            let topic = &it.partition.topic;
+            let index = it.partition.partition;
             failures.row([topic.into(), index.into(), it.offset.into(), it.why.as_str().into()]);
         }
         Page::new("group", self.group.as_str())

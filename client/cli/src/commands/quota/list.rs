@@ -83,7 +83,8 @@ impl List {
     }
 
     async fn list_usage(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (mut listing, mut outcome) = (Listing::new(USAGE), Outcome::default());
+        let mut listing = Listing::new(USAGE);
+        let mut outcome = Outcome::default();
         let mut all = outcome.known(
             self.brokers
                 .admin()?

@@ -19,7 +19,8 @@ pub struct Unset {
 
 impl Unset {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, entity) = (self.brokers.admin()?, self.entity.entity()?);
+        let admin = self.brokers.admin()?;
+        let entity = self.entity.entity()?;
         let filter: Vec<_> =
             entity.iter().map(|(kind, name)| (kind.clone(), Some(name.clone()))).collect();
         let held = admin.describe_quotas(&filter).await?;

@@ -42,7 +42,8 @@ struct DeletionTarget {
 impl Delete {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let endpoint = self.registry.endpoint()?;
-        let (mut all, mut outcome) = (Vec::new(), Outcome::default());
+        let mut all = Vec::new();
+        let mut outcome = Outcome::default();
         for subject in &self.subjects {
             match self.find(&endpoint, subject).await {
                 Ok(targets) => all.push(targets),

@@ -67,7 +67,8 @@ impl Side {
 
     /// Reads the latest earlier version that is not deleted.
     async fn predecessor(&self, endpoint: &Endpoint) -> Result<Self, Failure> {
-        let (subject, version) = (&self.subject, self.stored.version);
+        let subject = &self.subject;
+        let version = self.stored.version;
         let versions = endpoint.versions(subject, false).await?;
         let Some(earlier) = versions.range(..version).next_back() else {
             let what = format!("subject \"{subject}\" has no version before {version}");

@@ -57,7 +57,8 @@ impl List {
         }
         let reads = stream::iter(&subjects).map(|subject| self.rows(&endpoint, subject));
         let results: Vec<_> = reads.buffered(READS_AT_ONCE).collect().await;
-        let (mut listing, mut outcome) = (Listing::new(COLUMNS), Outcome::default());
+        let mut listing = Listing::new(COLUMNS);
+        let mut outcome = Outcome::default();
         for (subject, rows) in subjects.iter().zip(results) {
             let unread = |error| Failure::from(error).so(format!("cannot read \"{subject}\""));
             // A subject may have been deleted in the meantime.

@@ -40,7 +40,8 @@ impl Register {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let endpoint = self.registry.endpoint()?;
         let body = self.schema.body(&endpoint, &self.subject, &self.file).await?;
-        let (path, normalize) = (subject_path(&self.subject), self.schema.normalize);
+        let path = subject_path(&self.subject);
+        let normalize = self.schema.normalize;
         let target = format!("{path}/versions?normalize={normalize}");
         let mut registered = match endpoint.call("POST", &target, Some(&body)).await {
             Ok(registered) => registered,

@@ -85,7 +85,8 @@ impl Top {
         worst.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
 
         let traffic = merge_topics(clients.iter().flat_map(|client| client.topics.clone()));
-        let (mut topics, mut groups) = (Listing::new(TOPICS), Listing::new(GROUPS));
+        let mut topics = Listing::new(TOPICS);
+        let mut groups = Listing::new(GROUPS);
         for it in traffic.iter().take(self.rows) {
             let users = clients
                 .iter()

@@ -57,7 +57,8 @@ pub(super) async fn grow(
     dry_run: bool,
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
-    let (name, from) = (&topic.name, count(topic));
+    let name = &topic.name;
+    let from = count(topic);
     check_growth(name, from, to)?;
     if to == from {
         return Ok(writeln!(out, "topic \"{name}\" already has {from} partitions")?);

@@ -133,7 +133,8 @@ impl Consume {
         let matches = self.filter.matcher();
         let mut signals = Signals::new();
         let mut pipe_closed = pin!(closed_pipe::wait());
-        let (mut stall, mut has_warned) = (Stall::after(self.brokers.timeout()), false);
+        let mut stall = Stall::after(self.brokers.timeout());
+        let mut has_warned = false;
         while remaining.count > 0 && !remaining.is_at_end(consumer).await? {
             let records = tokio::select! {
                 records = consumer.poll(POLL) => records?,

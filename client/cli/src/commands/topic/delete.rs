@@ -47,7 +47,8 @@ impl Delete {
             let verb = if self.purge { "erase for good" } else { "delete" };
             self.confirm.ask(&self.brokers, &format!("{verb} {}?", losses.join(",\n  and ")))?;
         }
-        let (mut outcome, mut deleted) = (Outcome::default(), BTreeSet::new());
+        let mut outcome = Outcome::default();
+        let mut deleted = BTreeSet::new();
         let known = OnceCell::new();
         for (name, result) in admin.delete_and_identify_topics(&topics).await? {
             match result {
@@ -126,7 +127,8 @@ pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<St
         readers.entry(of.topic).or_default().push(group);
     }
     let describe = |topic: &&Topic| {
-        let (name, partitions) = (&topic.name, counted(topic.partitions.len(), "partition"));
+        let name = &topic.name;
+        let partitions = counted(topic.partitions.len(), "partition");
         // The number of offsets is at least the number of records.
         let offsets = topic.topic_partitions().filter_map(|of| {
             let extent = extents.get(&of)?;

@@ -110,8 +110,8 @@ fn describe(topic: &DeletedTopic) -> String {
 
 impl Undelete {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, name) =
-            (self.brokers.admin()?, name(self.new_name.as_ref().unwrap_or(&self.topic))?);
+        let admin = self.brokers.admin()?;
+        let name = name(self.new_name.as_ref().unwrap_or(&self.topic))?;
         let all = admin.deleted_topics().await?;
         let [topic] = find(&all, Some(&self.topic), self.id.as_deref())?[..] else {
             return Err(Failure::usage(format!(

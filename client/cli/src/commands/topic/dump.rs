@@ -66,7 +66,8 @@ impl Dump {
             return Err(Failure::usage("a dump is not text")
                 .advise("add --file FILE, or redirect the output"));
         }
-        let (admin, name) = (self.brokers.admin()?, name(&self.topic)?);
+        let admin = self.brokers.admin()?;
+        let name = name(&self.topic)?;
         let view = require(admin.cluster(), std::slice::from_ref(&name)).await?;
         let topic = &view.topics[&name];
         let partitions = &chosen(&view, std::slice::from_ref(&name), &self.partitions)?;
@@ -131,7 +132,9 @@ impl Dump {
         let mut writer =
             DumpWriter::new(out, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
                 .map_err(|error| self.unwritable(&error))?;
-        let (total, began, mut status) = (left(&consumer), Instant::now(), Status::default());
+        let total = left(&consumer);
+        let began = Instant::now();
+        let mut status = Status::default();
         let mut stall = Stall::after(self.brokers.timeout());
         while left(&consumer) > 0 {
             let mut records = consumer.poll(POLL).await?;

@@ -120,7 +120,8 @@ pub(super) async fn sizes_with_history(
 
 /// Returns the committed offsets or start offsets of all groups that the user may describe. Groups that cannot be read are left out.
 pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Offset)> {
-    let (groups, mut all) = (admin.list_groups().await.unwrap_or_default(), Vec::new());
+    let groups = admin.list_groups().await.unwrap_or_default();
+    let mut all = Vec::new();
     for groups in groups.chunks(50) {
         let fetched =
             join_all(groups.iter().map(|it| admin.positions(&it.group, it.is_share()))).await;

@@ -34,9 +34,11 @@ impl Forecast {
         view: &ClusterView,
         starts: impl Iterator<Item = (&TopicPartition, Offset)>,
     ) -> Option<Self> {
-        let (mut request, mut partitions) = (PredictTrim::default(), BTreeMap::new());
+        let mut request = PredictTrim::default();
+        let mut partitions = BTreeMap::new();
         for (of, start) in starts {
-            let (id, partition) = (view.topics.get(&of.topic)?.id, of.partition.get());
+            let id = view.topics.get(&of.topic)?.id;
+            let partition = of.partition.get();
             request.partitions.push(PlannedTrim { topic_id: id.0, partition, start: start.get() });
             partitions.insert((id, partition), of.clone());
         }
@@ -81,7 +83,8 @@ impl Forecast {
         let freed = sum(now.iter().filter_map(|(replica, effect)| {
             Some(self.effects.get(replica)?.deleted_bytes.saturating_sub(effect.deleted_bytes))
         }));
-        let (amount, remainder) = (amount(freed, &self.effects), remainder(freed, &now));
+        let amount = amount(freed, &self.effects);
+        let remainder = remainder(freed, &now);
         Some(match pending(&now) {
             0 => format!("freed {amount}{remainder}"),
             more => format!("freed {amount} so far, and {} will follow{remainder}", size(more)),

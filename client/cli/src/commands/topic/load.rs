@@ -59,7 +59,8 @@ impl Load {
                 return Ok(writeln!(out, "would load {records} into {partitions} of \"{topic}\"")?);
             }
         }
-        let (reader, admin) = (self.open()?, self.brokers.admin()?);
+        let reader = self.open()?;
+        let admin = self.brokers.admin()?;
         let options = self.prepare(&admin, &topic, reader.partitions).await?;
         let producer = Producer::new(admin.cluster().clone(), options)?;
         let mut deliveries = Deliveries::new(None, false);
@@ -83,8 +84,9 @@ impl Load {
 
     /// Reads the whole dump, and returns its records and partitions, as words.
     fn verify(&self) -> Result<(String, String), Failure> {
-        let (mut reader, mut progress, mut count) =
-            (self.open()?, Progress::over(self.file.as_deref()), 0);
+        let mut reader = self.open()?;
+        let mut progress = Progress::over(self.file.as_deref());
+        let mut count = 0;
         while let Some(chunk) = reader.next_chunk()? {
             progress.advance(chunk.bytes);
             count += chunk.records.len();
@@ -161,8 +163,9 @@ impl Load {
         let mut progress = Progress::over(self.file.as_deref());
         while let Some(chunk) = chunks.recv().await.transpose()? {
             for protocol::batch::Record { timestamp, key, value, headers, .. } in chunk.records {
-                let (topic, partition, timestamp) =
-                    (topic.clone(), Some(chunk.partition), Some(timestamp));
+                let topic = topic.clone();
+                let partition = Some(chunk.partition);
+                let timestamp = Some(timestamp);
                 let record = Record { topic, partition, timestamp, key, value, headers };
                 deliveries.add(producer.send(record).await?, out).await?;
             }

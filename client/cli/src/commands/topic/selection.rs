@@ -67,7 +67,8 @@ pub(super) fn chosen(
     for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
         let missing = numbers.iter().find(|i| topic.partition(PartitionIndex(**i)).is_none());
         if let Some(index) = missing {
-            let (name, count) = (&topic.name, topic.partitions.len());
+            let name = &topic.name;
+            let count = topic.partitions.len();
             return Err(Failure::missing(format!(
                 "topic \"{name}\" has no partition {index}: it has {count}, numbered from 0"
             )));

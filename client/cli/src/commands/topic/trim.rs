@@ -73,7 +73,8 @@ impl Trim {
             self.confirm.ask(&self.brokers, &format!("this {prediction}. Delete {loss}?"))?;
         }
         let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
-        let (mut outcome, mut done) = (Outcome::default(), BTreeSet::new());
+        let mut outcome = Outcome::default();
+        let mut done = BTreeSet::new();
         for (of, trimmed) in admin.delete_records(&before).await? {
             if let Some(start) = outcome.note(trimmed) {
                 writeln!(out, "{of} now starts at {start}")?;

@@ -81,7 +81,8 @@ impl Abort {
             return Ok((transaction, None));
         }
         let open = self.open(admin, of).await?;
-        let (producer, transaction) = (open.producer.id, open.producer.transaction());
+        let producer = open.producer.id;
+        let transaction = open.producer.transaction();
         let mut ids = admin.transactional_ids([producer].into()).await?;
         let hangs = !admin.hanging(vec![open], &ids).await?.is_empty();
         Ok((transaction, ids.remove(&producer).filter(|_| !hangs)))
@@ -95,7 +96,8 @@ impl Abort {
         }
         let since = Offset(self.start_offset.unwrap_or(-1));
         open.into_iter().find(|one| one.since == since).ok_or_else(|| {
-            let (topic, partition) = (&of.topic, of.partition);
+            let topic = &of.topic;
+            let partition = of.partition;
             Failure::missing(format!("no open transaction begins at offset {since} of {of}"))
                 .advise(format!(
                     "`sapwood txn producers {topic}:{partition} --open` lists open transactions"

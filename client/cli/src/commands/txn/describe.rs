@@ -30,7 +30,8 @@ impl Describe {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let ids: Vec<&str> = self.ids.iter().map(String::as_str).collect();
-        let (mut outcome, mut pages) = (Outcome::default(), Vec::new());
+        let mut outcome = Outcome::default();
+        let mut pages = Vec::new();
         for (id, described) in admin.describe_transactions(&ids).await {
             match described {
                 Ok(described) => pages.push(page(&id, &described, clock::now())),

@@ -91,7 +91,8 @@ fn before_now(time: Duration) -> TimestampMs {
 }
 
 fn row(hanging: &OpenTransaction) -> [Cell; 8] {
-    let (of, producer) = (&hanging.partition, &hanging.producer);
+    let of = &hanging.partition;
+    let producer = &hanging.producer;
     let target = format!("{}:{}", of.topic, of.partition);
     [
         (&of.topic).into(),

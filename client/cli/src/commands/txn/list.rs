@@ -81,7 +81,8 @@ impl List {
             true => BTreeMap::new(),
             false => describe_open(&admin, &listed, &mut outcome).await,
         };
-        let (mut listing, now) = (Listing::new(COLUMNS), clock::now());
+        let mut listing = Listing::new(COLUMNS);
+        let now = clock::now();
         for one in &listed {
             let open_for = described.get(&one.id).and_then(|described| open_for(described, now));
             listing.row([

@@ -51,7 +51,8 @@ impl Producers {
         for argument in &self.topics {
             wanted.extend(selected(&view, argument)?);
         }
-        let (mut listing, mut outcome) = (Listing::new(COLUMNS), Outcome::default());
+        let mut listing = Listing::new(COLUMNS);
+        let mut outcome = Outcome::default();
         for (of, producers) in admin.describe_producers(wanted).await? {
             let producers = outcome.note(producers).unwrap_or_default();
             for producer in producers {

@@ -24,7 +24,8 @@ pub struct Terminate {
 
 impl Terminate {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, id) = (self.brokers.admin()?, &self.id);
+        let admin = self.brokers.admin()?;
+        let id = &self.id;
         // Fencing an unknown id would create it.
         let described = admin.describe_transactions(&[id]).await.pop();
         let (_, described) = described.expect("there is a result for each id");

@@ -23,7 +23,8 @@ pub struct Create {
 
 impl Create {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, user) = (self.brokers.admin()?, &self.user);
+        let admin = self.brokers.admin()?;
+        let user = &self.user;
         let known = admin.describe_users(&[user]).await?;
         if known.iter().any(|(_, known)| known.is_ok()) {
             return Err(Failure::existing(format!("user \"{user}\" already exists")).advise(

@@ -25,7 +25,8 @@ const CONFIGURED: &str = "`sapwood user list` lists the users. A user in the bro
 
 impl Passwd {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, user) = (self.brokers.admin()?, &self.user);
+        let admin = self.brokers.admin()?;
+        let user = &self.user;
         for (_, known) in admin.describe_users(&[user]).await? {
             known.map_err(|error| Failure::from(error).advise(CONFIGURED))?;
         }

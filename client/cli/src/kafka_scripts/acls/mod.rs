@@ -35,8 +35,8 @@ fn run(args: Vec<String>) -> ExitCode {
 async fn acls(args: &[String], output: &mut Output) -> Result<(), Stop> {
     let parsed = options::parse(args)?;
     let config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
-    let (servers, controllers) =
-        (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
+    let servers = parsed.value(BOOTSTRAP_SERVER)?;
+    let controllers = parsed.value(BOOTSTRAP_CONTROLLER)?;
     let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     if parsed.has(ADD) {
         add(&parsed, &client, output).await
@@ -81,7 +81,8 @@ async fn add(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result
             continue;
         }
         let (acls, entries): (Vec<Acl>, Vec<Entry>) = new.into_iter().unzip();
-        let (target, entries) = (format_resource(&target), entries::lines(&entries));
+        let target = format_resource(&target);
+        let entries = entries::lines(&entries);
         output.line(format!("Adding ACLs for resource `{target}`: \n {entries}\n"));
         let created = client.admin.create_acls(&acls).await.map_err(JavaException::wrapped)?;
         created.into_iter().collect::<Result<(), _>>().map_err(JavaException::wrapped)?;
@@ -157,7 +158,8 @@ fn print(acls: &[Acl], output: &mut Output) {
             pattern: PatternFilter::Of(about[0].pattern),
             ..AclFilter::default()
         };
-        let (target, entries) = (format_resource(&target), entries::lines(&entries));
+        let target = format_resource(&target);
+        let entries = entries::lines(&entries);
         output.line(format!("Current ACLs for resource `{target}`:\n{entries}\n"));
     }
 }

@@ -5,7 +5,8 @@ use crate::kafka_scripts::jopt::pieces;
 /// Wraps a string. The first line begins at the column `offset`, and the others are indented by `indent`.
 pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> String {
     let mut wrapped = String::new();
-    let (mut line, mut length) = (String::new(), offset);
+    let mut line = String::new();
+    let mut length = offset;
     for piece in pieces(text) {
         let width_of_piece = piece.chars().count();
         length += width_of_piece;
@@ -37,9 +38,12 @@ fn justified(line: &str, width: usize, length: usize) -> String {
     if gaps == 0 {
         return trimmed.to_owned();
     }
-    let (each, rest) = (missing / gaps, missing % gaps);
+    let each = missing / gaps;
+    let rest = missing % gaps;
     let first = (gaps - rest + 1) / 2;
-    let (mut justified, mut gap, mut inside) = (String::new(), 0, false);
+    let mut justified = String::new();
+    let mut gap = 0;
+    let mut inside = false;
     for c in trimmed.chars() {
         if c == ' ' && !inside {
             let more = each + i64::from((first..first + rest).contains(&gap));

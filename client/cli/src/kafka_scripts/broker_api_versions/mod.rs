@@ -94,7 +94,8 @@ fn unreachable_error(client: &LazyAdmin) -> JavaException {
 }
 
 fn node(broker: &Broker) -> String {
-    let (host, port) = (&broker.address.host, broker.address.port);
+    let host = &broker.address.host;
+    let port = broker.address.port;
     let rack = broker.rack.as_deref().unwrap_or("null");
     format!("{host}:{port} (id: {} rack: {rack} isFenced: false)", broker.id)
 }
@@ -103,7 +104,8 @@ fn api_keys() -> BTreeMap<i16, Api> {
     let row = |row: &'static str| {
         let fields: Vec<&str> = row.split('\t').collect();
         let [key, name, oldest, latest, of_clients] = fields[..] else { return None };
-        let (oldest, latest) = (oldest.parse().ok()?, latest.parse().ok()?);
+        let oldest = oldest.parse().ok()?;
+        let latest = latest.parse().ok()?;
         Some((key.parse().ok()?, Api { name, oldest, latest, of_clients: of_clients == "client" }))
     };
     API_KEYS.lines().filter_map(row).collect()
@@ -120,7 +122,8 @@ fn versions(versions: &Versions) -> String {
 }
 
 fn line(key: i16, range: &RangeInclusive<i16>, api: Option<&Api>) -> String {
-    let (low, high) = (*range.start(), *range.end());
+    let low = *range.start();
+    let high = *range.end();
     let versions = if low == high { low.to_string() } else { format!("{low} to {high}") };
     let Some(api) = api else { return format!("UNKNOWN({key}): {versions}") };
     let usable = if api.latest < low {

@@ -21,7 +21,8 @@ pub(super) async fn alter(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), JavaException> {
-    let (head, name) = (entities.head(), entities.names.first().map_or("", String::as_str));
+    let head = entities.head();
+    let name = entities.names.first().map_or("", String::as_str);
     let changes = changes(parsed)?;
     match resource(head, name)? {
         Some(resource) => {
@@ -92,7 +93,8 @@ fn check_quotas(
             changes.iter().filter(|(_, change)| (*change == ConfigChange::Delete) == deleted);
         among.map(|(key, _)| key.as_str()).filter(|key| !known.contains(key)).collect::<Vec<_>>()
     };
-    let (added, deleted) = (unknown(false), unknown(true));
+    let added = unknown(false);
+    let deleted = unknown(true);
     if added.is_empty() && deleted.is_empty() {
         return Ok(());
     }

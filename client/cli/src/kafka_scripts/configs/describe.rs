@@ -150,7 +150,9 @@ fn line(entry: &ConfigEntry) -> String {
             format!("{}:{}={}", source(synonym.source), synonym.name, or_null(&synonym.value))
         })
         .collect();
-    let (name, value, sensitive) = (&entry.name, or_null(&entry.value), entry.sensitive);
+    let name = &entry.name;
+    let value = or_null(&entry.value);
+    let sensitive = entry.sensitive;
     format!("  {name}={value} sensitive={sensitive} synonyms={{{}}}", synonyms.join(", "))
 }
 

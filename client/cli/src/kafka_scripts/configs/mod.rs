@@ -63,8 +63,8 @@ async fn configs(args: &[String], output: &mut Output) -> Result<(), Stop> {
     )?;
     let entities = checks::check(&parsed)?;
     let config = command_config(parsed.value(COMMAND_CONFIG)?.as_deref())?;
-    let (servers, controllers) =
-        (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
+    let servers = parsed.value(BOOTSTRAP_SERVER)?;
+    let controllers = parsed.value(BOOTSTRAP_CONTROLLER)?;
     let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
     if parsed.has(ALTER) && entities.types.len() != entities.names.len() {
         let message = "An entity name must be specified for every entity type";

@@ -164,7 +164,8 @@ pub(super) fn check_deprecated(
     let renamed = [(CONSUMER_PROPERTY, COMMAND_PROPERTY), (old_config, COMMAND_CONFIG)];
     for (old, new) in renamed {
         if parsed.has(old) && parsed.has(new) {
-            let (old, new) = (old.name, new.name);
+            let old = old.name;
+            let new = new.name;
             let message = format!("Options --{old} and --{new} cannot be specified together.");
             return Err(Stop::Usage(message));
         }
@@ -178,7 +179,8 @@ pub(super) fn check_deprecated(
 }
 
 fn deprecated(old: Opt, new: Opt) -> String {
-    let (old, new) = (old.name, new.name);
+    let old = old.name;
+    let new = new.name;
     format!(
         "Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
     )

@@ -147,8 +147,9 @@ impl Job {
             (_, true) => AcknowledgeType::Release,
             _ => AcknowledgeType::Accept,
         };
-        let (mut signals, mut pipe_closed, mut last_record) =
-            (Signals::new(), pin!(closed_pipe::wait()), Instant::now());
+        let mut signals = Signals::new();
+        let mut pipe_closed = pin!(closed_pipe::wait());
+        let mut last_record = Instant::now();
         while *count < limit {
             let deliveries = tokio::select! {
                 deliveries = consumer.poll(timeout.map_or(POLL, |timeout| timeout.min(POLL))) => deliveries,

@@ -214,7 +214,9 @@ impl ErrorContext {
         let bytes = |length: Option<usize>| {
             length.map_or_else(|| "null".into(), |length| format!("{length} bytes"))
         };
-        let (topic, key, value) = (&self.topic, bytes(self.key), bytes(self.value));
+        let topic = &self.topic;
+        let key = bytes(self.key);
+        let value = bytes(self.value);
         output.error(format!(
             "ERROR Error when sending message to topic {topic} with key: {key}, value: {value} with error: {}",
             JavaException::from(error)

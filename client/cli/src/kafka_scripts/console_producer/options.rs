@@ -143,7 +143,8 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
     parsed.require(&[TOPIC])?;
     for (new, old) in RENAMED {
         if parsed.has(new) && parsed.has(old) {
-            let (new, old) = (new.name, old.name);
+            let new = new.name;
+            let old = old.name;
             let message = format!("Options --{new} and --{old} cannot be specified together.");
             return Err(Stop::Usage(message));
         }
@@ -154,7 +155,8 @@ pub(super) fn parse(args: &[String], output: &mut Output) -> Result<Parsed, Stop
         (READER_PROPERTY, PROPERTY),
     ] {
         if parsed.has(old) {
-            let (new, old) = (new.name, old.name);
+            let new = new.name;
+            let old = old.name;
             output.line(format!(
                 "Warning: --{old} is deprecated and will be removed in a future version. Use --{new} instead."
             ));

@@ -66,7 +66,8 @@ impl LineReader {
 
     /// Checks that the three header separators differ from each other, and that `null.marker` differs from every separator.
     fn check(&self) -> Result<(), JavaException> {
-        let (delimiter, separator) = (&self.headers_delimiter, &self.headers_separator);
+        let delimiter = &self.headers_delimiter;
+        let separator = &self.headers_separator;
         let inner = &self.header_key_separator;
         let null = self.null_marker.as_ref();
         let clashes = [

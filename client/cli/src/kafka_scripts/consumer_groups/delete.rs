@@ -28,7 +28,8 @@ impl Call<'_> {
         output: &mut Output,
     ) -> Result<(Vec<String>, Vec<(String, JavaException)>), Stop> {
         let listed = self.consumer_groups(output).await?;
-        let (mut empty, mut failed) = (Vec::new(), Vec::new());
+        let mut empty = Vec::new();
+        let mut failed = Vec::new();
         let label = if self.family == Family::Share { "Share" } else { "Streams" };
         for group in BTreeSet::from_iter(self.groups(output).await?) {
             let exception = match listed.iter().find(|it| it.group == group) {
@@ -61,7 +62,8 @@ impl Call<'_> {
         output: &mut Output,
     ) -> Result<Vec<String>, Stop> {
         let names: Vec<&str> = groups.iter().map(String::as_str).collect();
-        let (family, mut done) = (self.family.name(), Vec::new());
+        let family = self.family.name();
+        let mut done = Vec::new();
         for (group, deleted) in self.client.admin.delete_groups(&names).await? {
             match deleted {
                 Ok(()) => done.push(group),

@@ -59,7 +59,8 @@ impl Call<'_> {
 
     fn table(&self, groups: &[ListedGroup], output: &mut Output) {
         let widest = groups.iter().map(|group| group.group.len()).max().unwrap_or(0).max(15) + 10;
-        let (with_type, with_state) = (self.parsed.has(TYPE), self.parsed.has(STATE));
+        let with_type = self.parsed.has(TYPE);
+        let with_state = self.parsed.has(STATE);
         let line = |group: &str, of_type: &str, state: &str| {
             let mut line = format!("{group:widest$}");
             for (_, word) in

@@ -39,7 +39,8 @@ impl Call<'_> {
     pub(super) fn topic_arguments(
         &self,
     ) -> Result<(Vec<TopicPartition>, Vec<TopicName>), JavaException> {
-        let (mut partitions, mut topics) = (Vec::new(), Vec::new());
+        let mut partitions = Vec::new();
+        let mut topics = Vec::new();
         let option =
             if self.family == Family::Streams { super::streams::INPUT_TOPIC } else { TOPIC };
         for text in self.parsed.values(option)? {

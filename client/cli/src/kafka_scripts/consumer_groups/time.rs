@@ -73,7 +73,8 @@ fn span(text: &str) -> Option<i64> {
         Some((days, time)) => (days, Some(time).filter(|time| !time.is_empty())?),
         None => (rest, ""),
     };
-    let (mut total, mut parts) = (0.0, 0);
+    let mut total = 0.0;
+    let mut parts = 0;
     for (text, units) in [(days, "D"), (time, "HMS")] {
         let mut number = String::new();
         let mut units = units.chars().peekable();

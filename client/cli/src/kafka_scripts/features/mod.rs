@@ -62,8 +62,8 @@ async fn features(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaExcept
         _ => {}
     }
     let config = command_config(parsed.text(&COMMAND_CONFIG).as_deref())?;
-    let (servers, controllers) =
-        (parsed.text(&BOOTSTRAP_SERVER), parsed.text(&BOOTSTRAP_CONTROLLER));
+    let servers = parsed.text(&BOOTSTRAP_SERVER);
+    let controllers = parsed.text(&BOOTSTRAP_CONTROLLER);
     if servers.is_none() && controllers.is_none() {
         let why = "You must specify either --bootstrap-controller or --bootstrap-server.";
         output.error_text(usage_error(why));
@@ -107,7 +107,8 @@ async fn describe(
             Some(version) => version.to_owned(),
             None => format!("UNKNOWN {level}"),
         };
-        let (first, last) = (shown(*feature.supported.start()), shown(*feature.supported.end()));
+        let first = shown(*feature.supported.start());
+        let last = shown(*feature.supported.end());
         output.line(format!(
             "Feature: {:40}  SupportedMinVersion: {first:15}  SupportedMaxVersion: {last:15}  FinalizedVersionLevel: {:15}  Epoch: {epoch}",
             feature.name,
@@ -122,7 +123,8 @@ fn name_and_level(text: &str) -> Result<(&str, i16), JavaException> {
         JavaException::runtime(format!("Can't parse feature=level string {text}: {why}"))
     };
     let (name, level) = text.split_once('=').ok_or_else(|| failed("equals sign not found."))?;
-    let (name, level) = (name.trim(), level.trim());
+    let name = name.trim();
+    let level = level.trim();
     match level.parse() {
         Ok(level) => Ok((name, level)),
         Err(_) => Err(failed(&format!("unable to parse {level} as a short."))),

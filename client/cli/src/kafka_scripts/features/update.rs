@@ -16,7 +16,8 @@ pub(super) fn wanted(
     parsed: &Parsed,
     output: &mut Output,
 ) -> Result<Vec<(String, i16)>, JavaException> {
-    let (metadata, named) = (parsed.text(&METADATA), parsed.texts(&FEATURE));
+    let metadata = parsed.text(&METADATA);
+    let named = parsed.texts(&FEATURE);
     let mut wanted = Vec::new();
     if let Some(release) = parsed.text(&RELEASE_VERSION) {
         if metadata.is_some() || !named.is_empty() {

@@ -45,7 +45,8 @@ fn bucket(hash: u32, table: usize) -> usize {
 
 /// Returns each item that occurs more than once, in the iteration order of a `HashSet`.
 pub fn duplicates<T: Clone + Eq + Hash>(items: &[T], hash: impl Fn(&T) -> u32) -> Vec<T> {
-    let (mut seen, mut repeated) = (HashSet::new(), HashSet::new());
+    let mut seen = HashSet::new();
+    let mut repeated = HashSet::new();
     let again = items.iter().filter(|item| !seen.insert(*item) && repeated.insert(*item));
     let again = again.cloned().collect();
     hash_order(again, hash)

@@ -61,7 +61,8 @@ fn fit(rows: &[(String, String)]) -> Vec<(String, String)> {
     let (left_width, right_width) = widths(rows);
     let mut fitted = Vec::new();
     for (left, right) in rows {
-        let (left, right) = (wrap(left, left_width), wrap(right, right_width));
+        let left = wrap(left, left_width);
+        let right = wrap(right, right_width);
         let at = |lines: &[String], index: usize| lines.get(index).cloned().unwrap_or_default();
         fitted.extend((0..left.len().max(right.len())).map(|i| (at(&left, i), at(&right, i))));
     }

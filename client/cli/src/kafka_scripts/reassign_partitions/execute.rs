@@ -55,7 +55,8 @@ pub(super) async fn execute(
     };
     let wanted = targets.iter().map(|(id, replicas)| (id.clone(), Some(replicas.clone())));
     change(client, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
-    let (count, names) = (plural(targets.len()), join(targets.keys(), ","));
+    let count = plural(targets.len());
+    let names = join(targets.keys(), ",");
     output.line(format!("Successfully started partition reassignment{count} for {names}"));
     log_dirs::start_moves(client, file.log_dirs, timeout, output).await
 }
@@ -152,7 +153,8 @@ pub(super) async fn cancel(
             format!("Error cancelling partition reassignment{} for:", plural(count))
         })
         .await?;
-        let (count, names) = (plural(moving.len()), join(moving.keys(), ","));
+        let count = plural(moving.len());
+        let names = join(moving.keys(), ",");
         output.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
     let back = log_dirs::moving(client, &file.log_dirs).await?;

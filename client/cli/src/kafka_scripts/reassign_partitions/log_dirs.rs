@@ -86,7 +86,8 @@ pub(super) async fn start_moves(
     let began = Instant::now();
     loop {
         for replica in try_moves(client, &pending).await? {
-            let (Replica { of, broker }, log_dir) = (&replica, pending.remove(&replica));
+            let Replica { of, broker } = &replica;
+            let log_dir = pending.remove(&replica);
             let log_dir = log_dir.unwrap_or_default();
             output.line(format!(
                 "Successfully started moving log directory to {log_dir} for replica {of} with broker {broker} "
@@ -96,7 +97,8 @@ pub(super) async fn start_moves(
             return Ok(());
         }
         if began.elapsed() >= timeout {
-            let (count, names) = (plural(pending.len()), join(pending.keys(), ","));
+            let count = plural(pending.len());
+            let names = join(pending.keys(), ",");
             return Err(JavaException::terse(format!(
                 "Timed out before log directory move{count} could be started for: {names}"
             )));

@@ -78,8 +78,8 @@ fn lazy_admin(parsed: &Parsed) -> Result<LazyAdmin, JavaException> {
     if config.get("client.id").is_none() {
         config.set("client.id", CLIENT_ID);
     }
-    let (servers, controllers) =
-        (parsed.value(BOOTSTRAP_SERVER)?, parsed.value(BOOTSTRAP_CONTROLLER)?);
+    let servers = parsed.value(BOOTSTRAP_SERVER)?;
+    let controllers = parsed.value(BOOTSTRAP_CONTROLLER)?;
     if servers.is_none() && controllers.is_none() {
         return Err(JavaException::bare("java.lang.NullPointerException"));
     }

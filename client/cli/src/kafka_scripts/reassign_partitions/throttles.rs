@@ -111,7 +111,8 @@ pub(super) async fn clear(
     let mut brokers: BTreeSet<NodeId> = view.brokers.keys().copied().collect();
     brokers.extend(partitions.values().flatten());
     let brokers = broker_ids::set_order(brokers.into_iter().collect());
-    let (count, ids) = (plural(brokers.len()), broker_ids::joined(&brokers));
+    let count = plural(brokers.len());
+    let ids = broker_ids::joined(&brokers);
     output.line(format!("Clearing broker-level throttles on broker{count} {ids}"));
     for broker in brokers {
         let rates = [LEADER_RATE, FOLLOWER_RATE, LOG_DIRS_RATE];
@@ -119,7 +120,8 @@ pub(super) async fn clear(
     }
     let topics: BTreeSet<String> = partitions.keys().map(|id| id.topic.to_string()).collect();
     let topics = hash_map_order(topics.into_iter().collect(), String::clone);
-    let (count, names) = (plural(topics.len()), topics.join(","));
+    let count = plural(topics.len());
+    let names = topics.join(",");
     output.line(format!("Clearing topic-level throttles on topic{count} {names}"));
     for topic in topics {
         delete(client, &Resource::Topic(topic), &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?;

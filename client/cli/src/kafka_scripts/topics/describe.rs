@@ -174,7 +174,8 @@ impl TopicPrinter<'_> {
 
     fn shows(&self, partition: &PartitionDescription) -> bool {
         let has = |option| self.parsed.has(option);
-        let (in_sync, least) = (partition.in_sync.len(), self.min_in_sync());
+        let in_sync = partition.in_sync.len();
+        let least = self.min_in_sync();
         let is_down = |id| !self.client.admin.cluster().view().brokers.contains_key(&id);
         self.whole_topics()
             || has(UNDER_REPLICATED) && self.replicas(partition).is_under_replicated(|_| false)

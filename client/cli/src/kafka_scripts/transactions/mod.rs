@@ -123,7 +123,8 @@ async fn why_not_listed(client: &LazyAdmin, error: Error) -> String {
         (&error, client.admin.cluster().any().await)
         && let Ok(version) = connection.versions().pick(ApiKey::ListTransactions, address)
     {
-        let (field, api) = ("[TransactionalIdPattern]", "LIST_TRANSACTIONS API version");
+        let field = "[TransactionalIdPattern]";
+        let api = "LIST_TRANSACTIONS API version";
         return format!(
             "The cluster does not support {field} in {api} {version}. Upgrade the cluster to {api} >= 2 to enable {field}."
         );

@@ -9,7 +9,8 @@ use crate::json::node::Child;
 impl<'a> Check<'_, 'a> {
     /// Compares two arrays.
     pub(super) fn arrays(&mut self) {
-        let (reader, writer) = (self.reader, self.writer);
+        let reader = self.reader;
+        let writer = self.writer;
         match (reader.child("items"), writer.child("items")) {
             (Some(reader), Some(writer)) => _ = self.descend("items", reader, writer),
             (Some(_), None) => self.keyword_added("items", "SCHEMA_ADDED"),

@@ -121,7 +121,8 @@ impl<'c, 'a> Check<'c, 'a> {
     }
 
     fn type_changed(&mut self) {
-        let (reader, writer) = (self.reader.describe(), self.writer.describe());
+        let reader = self.reader.describe();
+        let writer = self.writer.describe();
         let description = format!(
             "the {{reader}} schema has {reader}, which does not cover {writer} in the \
              {{writer}} one. Keep the type, or use another property"

@@ -88,7 +88,8 @@ impl<'a> Content<'a> {
 impl Check<'_, '_> {
     /// Requires that the reader's content model is as open as the writer's.
     pub(super) fn content_models(&mut self, keywords: &Keywords) {
-        let (reader, writer) = (self.reader, self.writer);
+        let reader = self.reader;
+        let writer = self.writer;
         for (keyword, models) in [
             (&keywords.additional, (keywords.additional(reader), keywords.additional(writer))),
             (&keywords.unevaluated, (keywords.unevaluated(reader), keywords.unevaluated(writer))),

@@ -26,11 +26,13 @@ impl<'a> Check<'_, 'a> {
     }
 
     fn properties(&mut self) -> Result<(), Invalid> {
-        let (reader, writer) = (self.reader, self.writer);
+        let reader = self.reader;
+        let writer = self.writer;
         let required_by_reader: HashSet<_> = strings(reader.node.get("required")).collect();
         let required_by_writer: HashSet<_> = strings(writer.node.get("required")).collect();
         for child in reader.node.all("properties") {
-            let (name, property) = (&*child.name, reader.at(child.node));
+            let name = &*child.name;
+            let property = reader.at(child.node);
             let is_required = required_by_reader.contains(name);
             let Some(written) = writer.named("properties", name) else {
                 self.reader_property(name, property, is_required)?;

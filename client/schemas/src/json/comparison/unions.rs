@@ -10,8 +10,10 @@ use crate::model::Invalid;
 impl<'a> Check<'_, 'a> {
     /// Returns true if one branch suffices, in a pair where only one side has branches.
     pub(super) fn reads_through_branch(&mut self) -> bool {
-        let (reader, writer) = (self.reader, self.writer);
-        let (readers, writers) = (reader.branches(), writer.branches());
+        let reader = self.reader;
+        let writer = self.writer;
+        let readers = reader.branches();
+        let writers = writer.branches();
         // It asks for all verdicts at once. Otherwise, each failure would repeat this check.
         let mut is_found = false;
         if readers.len() == 1 || reader.combinator() != Some(Combinator::All) {
@@ -25,13 +27,15 @@ impl<'a> Check<'_, 'a> {
 
     /// Compares two parts with branches.
     pub(super) fn unions(&mut self, reader: Combinator, writer: Combinator) -> Result<(), Invalid> {
-        let (readers, writers) = (self.reader.branches(), self.writer.branches());
+        let readers = self.reader.branches();
+        let writers = self.writer.branches();
         let is_comparable = reader == writer
             || reader == Combinator::Any
             || (writers.len() == 1 && (readers.len() == 1 || reader == Combinator::One))
             || (readers.len() == 1 && writer == Combinator::All);
         if !is_comparable {
-            let (reader, writer) = (self.reader.describe(), self.writer.describe());
+            let reader = self.reader.describe();
+            let writer = self.writer.describe();
             let description = format!(
                 "the {{reader}} schema has {reader}, and the {{writer}} one {writer}. \
                  Combine them in the same way"

@@ -126,7 +126,8 @@ impl Printer<'_> {
     }
 
     fn declaration(&self, scope: &str, field: &Field) -> String {
-        let (label, name) = (label(field.proto(), self.file.syntax()), field.proto().name());
+        let label = label(field.proto(), self.file.syntax());
+        let name = field.proto().name();
         match field.own_message() {
             Some(group) if field.shape == Shape::Group => format!("{label}group {}", group.name()),
             Some(entry) => {

@@ -46,7 +46,8 @@ impl Printer<'_> {
 
     /// Prints the inside of a message or of a group.
     pub(super) fn message_body(&mut self, message: &MessageDescriptor) {
-        let (scope, proto) = (message.full_name(), message.descriptor_proto());
+        let scope = message.full_name();
+        let proto = message.descriptor_proto();
         let extensions: Vec<Field> = message.child_extensions().map(Into::into).collect();
         let all: Vec<Field> =
             message.fields().map(Into::into).chain(extensions.iter().cloned()).collect();

@@ -153,7 +153,8 @@ impl Printer<'_> {
 
     fn method(&mut self, scope: &str, method: &MethodDescriptor) {
         let stream = |is_stream| if is_stream { "stream " } else { "" };
-        let (input, output) = (method.input(), method.output());
+        let input = method.input();
+        let output = method.output();
         self.text.push(&format!(
             "rpc {} ({}{}) returns ({}{})",
             method.name(),

@@ -131,7 +131,8 @@ impl Run {
 
     /// Commits the end of a topic.
     async fn commit(&mut self, side: Side, topic: &'static str) {
-        let (admin, of) = (self.site(side).admin(), partition(topic));
+        let admin = self.site(side).admin();
+        let of = partition(topic);
         let Some(end) = admin.extents([&of]).await.ok().and_then(|all| all.get(&of)?.end) else {
             return;
         };
@@ -212,7 +213,8 @@ impl Run {
     }
 
     async fn change_access(&mut self, side: Side, topic: &'static str, action: Action) {
-        let (admin, acl) = (self.site(side).admin(), grant(topic));
+        let admin = self.site(side).admin();
+        let acl = grant(topic);
         if matches!(action, Action::Grant) {
             let created = admin.create_acls(&[acl]).await;
             if side == Side::Here && created.is_ok_and(|each| each.iter().all(Result::is_ok)) {

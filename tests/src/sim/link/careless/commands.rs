@@ -35,17 +35,16 @@ impl Run {
             exclude_groups: Vec::from_iter(self.rng.random_bool(0.7).then(|| LOCAL.into())),
             ..LinkSpec::default()
         };
-        let (admin, exists) = (self.here.admin(), self.state().is_some());
+        let admin = self.here.admin();
+        let exists = self.state().is_some();
         let outcome =
             if exists { admin.update_link(spec).await } else { admin.create_link(spec).await };
         self.note(format!("define the link: {outcome:?}"));
     }
 
     pub(super) async fn change(&mut self, action: LinkAction, force: bool) {
-        let (before, change) = (
-            self.state(),
-            LinkChange { link: LINK.into(), action, force, ..LinkChange::default() },
-        );
+        let before = self.state();
+        let change = LinkChange { link: LINK.into(), action, force, ..LinkChange::default() };
         let admin = client::admin::Admin::new(self.here.world.cluster(0));
         let outcome = Box::pin(admin.change_link(change)).await;
         let shown = outcome.as_ref().map(|checks| {

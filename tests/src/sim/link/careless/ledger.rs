@@ -104,7 +104,8 @@ impl Run {
         if !self.site(side).runs() {
             return;
         }
-        let (world, admin) = (self.site(side).world.clone(), self.site(side).admin());
+        let world = self.site(side).world.clone();
+        let admin = self.site(side).admin();
         for topic in TOPICS.into_iter().chain([LOCAL]) {
             let records = self.ledger.records.iter();
             let promised: Vec<_> =
@@ -169,8 +170,8 @@ impl Run {
     /// Checks that the linked topics have the same retention in both clusters.
     pub(super) async fn verify_settings(&mut self) {
         for topic in TOPICS {
-            let (theirs, ours) =
-                (self.source.retention(topic).await, self.here.retention(topic).await);
+            let theirs = self.source.retention(topic).await;
+            let ours = self.here.retention(topic).await;
             if self.is_linked(topic) && theirs != ours {
                 self.here
                     .world

@@ -89,8 +89,9 @@ impl Run {
         let here =
             Box::pin(Site::start(&source.world, "second", is_secured && rng.random_bool(0.9)))
                 .await;
-        let (unused, ledger, counts) =
-            (vec!["fourth", "third"], Ledger::default(), FaultCounts::new());
+        let unused = vec!["fourth", "third"];
+        let ledger = Ledger::default();
+        let counts = FaultCounts::new();
         let mut run = Self { rng, source, here, unused, ledger, counts, is_over: false };
         for topic in [TOPICS[0], COMPACTED] {
             run.create_topic(Side::Source, topic).await;

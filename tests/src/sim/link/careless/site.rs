@@ -54,7 +54,8 @@ pub(super) fn grant(topic: &str) -> Acl {
 impl Site {
     /// Starts a cluster on the network of `beside`.
     pub(super) async fn start(beside: &World, name: &'static str, is_secured: bool) -> Self {
-        let (network, history) = (beside.network.clone(), beside.history.clone());
+        let network = beside.network.clone();
+        let history = beside.history.clone();
         let world =
             World { name, network, history, ..World::new(beside.seed_of(9_000), Shape::alone()) };
         let mut settings = vec!["log.cleaner.backoff.ms=2000".to_owned()];
@@ -139,7 +140,8 @@ impl Site {
     /// Restores the backup if there is one, and returns `true`. Otherwise takes a backup.
     pub(super) async fn back_up_or_restore(&mut self) -> bool {
         self.process.stop().await;
-        let (dir, backup) = (self.world.shape.dirs().next().expect("one dir"), self.backup.take());
+        let dir = self.world.shape.dirs().next().expect("one dir");
+        let backup = self.backup.take();
         match &backup {
             Some(copy) => self.process.disk.restore(&dir, Some(copy)),
             None => self.backup = self.process.disk.copy(&dir),

@@ -49,7 +49,8 @@ impl Archive {
                 .or_default()
                 .insert(key.to_owned(), (remote_segment, items));
         } else if let Some(name) = IncrementalSegmentName::parse(key) {
-            let (skipped, mut slices) = (u64::from(name.directory_bytes), Vec::new());
+            let skipped = u64::from(name.directory_bytes);
+            let mut slices = Vec::new();
             for slice in IncrementalSegmentDirectory::decode(&part(content, 0, skipped)?)?.0 {
                 let items = read_items(part(content, skipped + slice.position, slice.bytes)?)?;
                 slices.push((slice, items));
@@ -89,7 +90,8 @@ impl Archive {
 
     /// Returns the contents of a backup once its open transactions are aborted.
     pub(super) fn contents_of(&self, backup: &Backup) -> Result<Contents> {
-        let (image, mut contents) = (Image::default().apply(&backup.records), Contents::default());
+        let image = Image::default().apply(&backup.records);
+        let mut contents = Contents::default();
         for log in &backup.logs {
             let topic = image.topics().by_id(log.partition.0).context("a log has no topic")?;
             let of = TopicPartition { topic: topic.name.clone(), partition: log.partition.1 };
@@ -120,7 +122,8 @@ impl Archive {
     }
 
     fn read_log(&self, backup: &Backup, log: &LogBackup) -> Result<Log> {
-        let (start, mut items) = (log.remote.start, BTreeMap::new());
+        let start = log.remote.start;
+        let mut items = BTreeMap::new();
         for (_, (remote_segment, all)) in self.remote_segments_in(log.partition, &log.remote) {
             items.extend(within(all, remote_segment.first.max(start)..remote_segment.end));
         }
@@ -155,7 +158,8 @@ fn within(items: &Items, range: Range<Offset>) -> impl Iterator<Item = (Offset, 
 
 /// Returns the records that are in no transaction, or in one with a commit marker.
 fn committed_among(items: BTreeMap<Offset, &Item>) -> BTreeMap<Offset, Entry> {
-    let (mut outcomes, mut committed) = (BTreeMap::new(), Vec::new());
+    let mut outcomes = BTreeMap::new();
+    let mut committed = Vec::new();
     for (offset, item) in items.into_iter().rev() {
         match item {
             Item::Marker(producer, outcome) => {

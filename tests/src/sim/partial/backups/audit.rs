@@ -38,7 +38,8 @@ struct Kept {
 impl Audit {
     /// Checks all that has happened since the last call.
     pub(super) fn check(&mut self, world: &World, ledger: &Ledger) -> Result<()> {
-        let (uploads, mut has_backup) = (world.bucket.uploads_from(self.seen), false);
+        let uploads = world.bucket.uploads_from(self.seen);
+        let mut has_backup = false;
         self.seen += uploads.len();
         for upload in uploads {
             let is_own = upload.user == world.bucket.user();
@@ -90,8 +91,8 @@ impl Audit {
     ) -> Result<()> {
         *self.counts.entry(name.kind.name()).or_default() += 1;
         let backup = Backup::decode(&upload.content)?;
-        let (needs, contents) =
-            (self.archive.needs_of(&backup)?, self.archive.contents_of(&backup)?);
+        let needs = self.archive.needs_of(&backup)?;
+        let contents = self.archive.contents_of(&backup)?;
         if name.kind == BackupKind::Consistent {
             // A backup coordinator lists the backups just before its first attempt, and may do so again once the round has begun.
             let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));

@@ -109,7 +109,8 @@ impl Client {
     async fn run_transaction(&mut self, producer: &Producer) -> Option<()> {
         producer.begin_transaction().ok()?;
         let writer = self.ledger.lock().next_mark().writer;
-        let (mut index, mut acks) = (self.rng.random_range(0..PARTITIONS), Vec::new());
+        let mut index = self.rng.random_range(0..PARTITIONS);
+        let mut acks = Vec::new();
         for number in 0..self.rng.random_range(2..=3) {
             index = (index + 1) % PARTITIONS;
             acks.push(send(producer, partition(ORDERS, index), Mark { writer, number }).await?);
@@ -139,7 +140,8 @@ impl Client {
         let producer = self.producer(Some(CONVERTERS.into()));
         attempt(producer.init_transactions()).await?;
         let mut consumer = self.resume(CONVERTERS, (ORDERS, PARTITIONS), done).await?;
-        let (group, member) = (CONVERTERS.into(), String::new());
+        let group = CONVERTERS.into();
+        let member = String::new();
         let group = GroupMetadata { group, generation: -1, member, instance: None };
         loop {
             let records = receive(&mut consumer).await?;
@@ -163,7 +165,8 @@ impl Client {
     }
 
     async fn copy_until_error(&mut self, done: &mut Committed) -> Option<()> {
-        let (producer, admin) = (self.producer(None), Admin::new(self.world.cluster(self.id)));
+        let producer = self.producer(None);
+        let admin = Admin::new(self.world.cluster(self.id));
         let mut consumer = self.resume(COPIERS[0], (EVENTS, 1), done).await?;
         loop {
             let records = receive(&mut consumer).await?;
@@ -265,7 +268,8 @@ async fn receive(consumer: &mut Consumer) -> Option<Vec<Consumed>> {
 
 /// Writes records to the same partitions of another topic. Returns the offsets to commit.
 async fn forward(producer: &Producer, records: &[Consumed], to: &str) -> Option<Committed> {
-    let (mut writes, mut ends) = (Vec::new(), Committed::new());
+    let mut writes = Vec::new();
+    let mut ends = Committed::new();
     for record in records {
         let copy = Record::new(topic(to), record.value.clone().unwrap_or_default());
         writes.push(attempt(producer.write(copy.partition(record.partition.partition))));

@@ -81,7 +81,8 @@ async fn stall_connections(scene: &mut Scene<'_>) -> Result<()> {
 /// Lets one broker take each step later than the others, at times after the delay of commits has ended.
 async fn delay_steps(scene: &mut Scene<'_>) -> Result<()> {
     scene.count("slow steps");
-    let (late, rests) = (follower(scene), scene.stage.rng.random_ratio(1, 3));
+    let late = follower(scene);
+    let rests = scene.stage.rng.random_ratio(1, 3);
     let delay = Duration::from_millis(scene.stage.rng.random_range(50..600));
     // A commit would make most of these backups inconsistent.
     scene.rest_commits(rests);
@@ -152,7 +153,8 @@ pub(super) async fn elect(scene: &Scene<'_>, of: &TopicPartition, leader: NodeId
 }
 
 pub(super) async fn reassign(scene: &Scene<'_>, of: &TopicPartition, replicas: Vec<NodeId>) {
-    let (admin, targets) = (scene.stage.admin(), [(of.clone(), Some(replicas))]);
+    let admin = scene.stage.admin();
+    let targets = [(of.clone(), Some(replicas))];
     attempt(admin.reassign_each(&targets, ReplicationFactor::MayChange)).await;
 }
 

@@ -72,7 +72,8 @@ pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<So
 }
 
 async fn choose_backup(world: &World) -> Result<Source> {
-    let (store, mut refusals) = (world.bucket.store_of(MemDisk::new()), Vec::new());
+    let store = world.bucket.store_of(MemDisk::new());
+    let mut refusals = Vec::new();
     let names = restore::list(&*store).await?;
     for name in names.iter().rev().filter(|name| name.kind == BackupKind::Consistent) {
         match Box::pin(Source::open(
@@ -134,14 +135,16 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
             found.offsets.extend(committed.map(|it| ((group.to_owned(), of), it.offset)));
         }
     }
-    let (found, expected) = (found.offsets, &expected.offsets);
+    let found = found.offsets;
+    let expected = &expected.offsets;
     ensure!(found == *expected, "the groups have {found:?} in place of {expected:?}");
     Ok(())
 }
 
 /// Claims the backups of a cluster that is gone, so that the garbage collections begin again.
 pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
-    let (admin, limit) = (stage.admin(), Instant::now() + TIMEOUT);
+    let admin = stage.admin();
+    let limit = Instant::now() + TIMEOUT;
     loop {
         let keys = stage.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
         let request = ClaimBackups { keys, accepts_loss: true };

@@ -102,7 +102,8 @@ async fn depose_unawares(scene: &mut Scene<'_>, of: &TopicPartition, leader: Nod
 async fn write(scene: &Scene<'_>, of: &TopicPartition) -> Result<bool> {
     // A producer id might have to come from the deposed leader.
     let options = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
-    let (producer, ledger) = (scene.stage.producer(options)?, &scene.sites[0].ledger);
+    let producer = scene.stage.producer(options)?;
+    let ledger = &scene.sites[0].ledger;
     let mark = ledger.lock().next_mark();
     let Some(ack) = send(&producer, of.clone(), mark).await else { return Ok(false) };
     ledger.lock().acks.push((Instant::now(), ack));

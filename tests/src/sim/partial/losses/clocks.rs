@@ -18,7 +18,8 @@ const DAY_MS: i64 = 86_400_000;
 
 pub(super) async fn run(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
     let brokers = stage.world.shape.brokers();
-    let (victim, is_alone) = (any_node(stage), brokers.len() == 1);
+    let victim = any_node(stage);
+    let is_alone = brokers.len() == 1;
     stage.create(NewTopic::new("mistake"), &brokers).await?;
     // A record without a timestamp is as old as its file, so nothing writes to that file again.
     stage.create(NewTopic::new(UNDATED).config("retention.ms", "604800000"), &brokers).await?;
@@ -72,7 +73,8 @@ fn set_clock(stage: &mut Stage, id: NodeId, error: i64) {
 
 /// Gives the files of a stopped node any times, as a copy or a restore may.
 fn change_file_times(stage: &mut Stage, id: NodeId) -> Result<()> {
-    let (disk, dir) = (stage.world.disk(id).clone(), log_dir(stage));
+    let disk = stage.world.disk(id).clone();
+    let dir = log_dir(stage);
     let folders = disk.list(&dir)?.into_iter();
     for folder in folders.filter(|entry| entry.is_dir && !entry.name.starts_with(UNDATED)) {
         let folder = dir.join(folder.name);

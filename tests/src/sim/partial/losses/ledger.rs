@@ -72,7 +72,8 @@ impl Ledger {
 
     /// Tries to write a record to each topic. Returns whether all have taken it.
     pub(super) async fn write(&mut self) -> bool {
-        let (at, mut are_taken) = (Instant::now(), true);
+        let at = Instant::now();
+        let mut are_taken = true;
         let write = |(name, ..): Choice| {
             let record = Record::new(topic(name), vec![0; RECORD_BYTES]);
             timeout(Duration::from_secs(3), self.producer.write(record))
@@ -101,7 +102,8 @@ impl Ledger {
             let sent = self.sent.entry(name).or_default();
             let kept = sent.split_off(&start);
             for (offset, at) in std::mem::replace(sent, kept) {
-                let (age, later) = (at.elapsed().as_secs(), end.get() - offset.get() - 1);
+                let age = at.elapsed().as_secs();
+                let later = end.get() - offset.get() - 1;
                 let loss = Loss { age, later, is_pressed: self.is_pressed };
                 ensure!(
                     allows(&loss),

@@ -100,7 +100,8 @@ pub(super) async fn halt(stage: &mut Stage, id: NodeId) {
 
 /// An undeleted topic keeps its old records until its owner sets `retention.ms`, but its size stays limited.
 async fn limits(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
-    let (names, mut ids) = (["brief", "capped", "budget"], Vec::new());
+    let names = ["brief", "capped", "budget"];
+    let mut ids = Vec::new();
     for name in names {
         ids.push(delete(stage, name).await?);
     }
@@ -128,7 +129,8 @@ async fn limits(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
 
 /// A purge erases every copy, also that of a broker that was down during the purge, or during the deletion too.
 async fn purge(stage: &mut Stage) -> Result<()> {
-    let (victim, is_alone) = (any_node(stage), stage.world.shape.brokers().len() == 1);
+    let victim = any_node(stage);
+    let is_alone = stage.world.shape.brokers().len() == 1;
     let misses_deletion = !is_alone && stage.rng.random();
     stage.avoided = (!is_alone).then_some(victim);
     if misses_deletion {

@@ -106,7 +106,8 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
         application.end(stage.rng.random()).await;
     }
     let written = BTreeSet::from_iter(applications.into_iter().flat_map(|it| it.written));
-    let (found, witnessed) = (read(stage, &name).await?, read(stage, WITNESS).await?);
+    let found = read(stage, &name).await?;
+    let witnessed = read(stage, WITNESS).await?;
     let committed = &witnessed & &written;
     ensure!(found == committed, "{name} shows {found:?}, but {committed:?} have committed");
     Ok(())
@@ -119,7 +120,8 @@ async fn pass_through_trash(
     name: String,
     round: u32,
 ) -> Result<String> {
-    let (id, is_recreated) = (delete(stage, &name).await?, stage.rng.random_ratio(1, 3));
+    let id = delete(stage, &name).await?;
+    let is_recreated = stage.rng.random_ratio(1, 3);
     if is_recreated {
         stage.create(NewTopic::new(&name), &stage.world.shape.brokers()).await?;
     }
@@ -158,11 +160,13 @@ async fn read(stage: &mut Stage, name: &str) -> Result<BTreeSet<String>> {
     let of = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
     stage.write(&of, (1, 1), TIMEOUT).await?;
     let last = stage.acknowledged[&of].keys().next_back().copied();
-    let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
+    let reset = Some(OffsetAt::Start);
+    let isolation = Isolation::ReadCommitted;
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(stage.world.cluster_without(None), options);
     consumer.assign([of]);
-    let (limit, mut values) = (Instant::now() + 2 * TIMEOUT, BTreeSet::new());
+    let limit = Instant::now() + 2 * TIMEOUT;
+    let mut values = BTreeSet::new();
     loop {
         ensure!(Instant::now() < limit, "a transaction stays open in {name}");
         for record in consumer.poll(Duration::from_secs(1)).await? {

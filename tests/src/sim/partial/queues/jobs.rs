@@ -46,7 +46,8 @@ pub(super) enum Kind {
 
 impl Job {
     pub(super) fn easy(of: &TopicPartition, value: Bytes) -> Self {
-        let (of, length) = (of.clone(), Duration::ZERO);
+        let of = of.clone();
+        let length = Duration::ZERO;
         Self { of, key: None, value, kind: Kind::Easy, length, delay: None }
     }
 
@@ -81,7 +82,8 @@ pub(super) fn number_in(headers: &[Header]) -> Option<usize> {
 
 /// Writes bursts of jobs. A burst is one batch, or is spread over the partitions.
 pub(super) async fn write_all(queue: &Queue) -> Result<()> {
-    let (mut rng, partitions) = (queue.rng(PRODUCER), queue.plan.partitions());
+    let mut rng = queue.rng(PRODUCER);
+    let partitions = queue.plan.partitions();
     let compression = *Compression::ALL[1..].choose(&mut rng).expect("not empty");
     let producer = producer(queue, compression)?;
     if queue.plan.has_delays {

@@ -140,7 +140,8 @@ impl Ledger {
 
     /// Notes the delivery with this count, and checks the fourth and the sixth rule.
     pub(super) fn deliver(&mut self, worker: u32, number: usize, count: i16, asked_at: Instant) {
-        let (now, entry) = (Instant::now(), &self.entries[number]);
+        let now = Instant::now();
+        let entry = &self.entries[number];
         let what = format!("worker {worker} gets job {number} of {} ({count})", entry.job.of);
         self.world.note(Event::Struck(what.clone()));
         match entry.allowed_at {
@@ -277,7 +278,8 @@ impl Ledger {
 
     /// Returns the time from which the broker certainly can deliver a job.
     fn deliverable_at(&self, entry: &Entry) -> Option<Instant> {
-        let (mut at, mut count) = (entry.ready_at?, entry.count);
+        let mut at = entry.ready_at?;
+        let mut count = entry.count;
         if let Some(predecessor) = entry.predecessor {
             at = at.max(self.entries[predecessor].finished_at?);
         }

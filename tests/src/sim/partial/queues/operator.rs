@@ -119,7 +119,8 @@ async fn reassign(
 
 /// Returns the leader of a partition, and then the other brokers.
 fn roles(stage: &Stage, of: &TopicPartition) -> [NodeId; 3] {
-    let (mut brokers, leader) = (stage.world.shape.brokers(), stage.partition(of).leader);
+    let mut brokers = stage.world.shape.brokers();
+    let leader = stage.partition(of).leader;
     brokers.sort_by_key(|id| Some(*id) != leader);
     brokers.try_into().expect("a cluster has three brokers")
 }
@@ -130,7 +131,8 @@ pub(super) async fn unset_letters(queue: &Queue) -> Result<()> {
     if !queue.plan.has_letters || rng.random() {
         return Ok(());
     }
-    let (topic, group) = (Resource::Topic(LETTERS.into()), Resource::Group(GROUP.into()));
+    let topic = Resource::Topic(LETTERS.into());
+    let group = Resource::Group(GROUP.into());
     let set = |value: &str| ConfigChange::Set(value.to_owned());
     let mut change = async |resource, key: &str, change| {
         sleep(Duration::from_millis(rng.random_range(1_000..7_000))).await;

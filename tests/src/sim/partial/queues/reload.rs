@@ -24,7 +24,8 @@ const READ_BYTES_MAX: u64 = 512 << 10;
 
 /// Makes a leader load the first partition again, and checks the third rule.
 pub(super) async fn check(stage: &mut Stage, queue: &Queue) -> Result<()> {
-    let (of, producer) = (&queue.plan.partitions()[0], jobs::producer(queue, Compression::None)?);
+    let of = &queue.plan.partitions()[0];
+    let producer = jobs::producer(queue, Compression::None)?;
     let finished = Job::easy(of, vec![0; FINISHED.1].into());
     jobs::write(queue, &producer, vec![finished; FINISHED.0]).await?;
     queue.drain().await?;

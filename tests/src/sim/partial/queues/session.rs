@@ -83,7 +83,8 @@ impl Place {
 
 impl Session {
     pub(super) fn new(world: &World, broker: NodeId, member: StrBytes) -> Self {
-        let (address, places) = (Address::new(world.host(broker), PORT), Vec::new());
+        let address = Address::new(world.host(broker), PORT);
+        let places = Vec::new();
         Self { broker, is_fetching: false, address, member, connection: None, epoch: OPEN, places }
     }
 

@@ -78,7 +78,8 @@ async fn fail_after(queue: &Queue, lifetime: Duration) {
 
 impl<'a> Worker<'a> {
     fn new(queue: &'a Queue, number: u32, rng: &mut SmallRng) -> Self {
-        let (cluster, id) = (queue.world.cluster(number), text(&format!("worker-{number}")));
+        let cluster = queue.world.cluster(number);
+        let id = text(&format!("worker-{number}"));
         let records = [1, 1, 3, 10, 500][rng.random_range(0..5)];
         Self {
             queue,
@@ -162,7 +163,8 @@ impl<'a> Worker<'a> {
         acknowledge_types: &[(Lease, AcknowledgeType)],
         wanted: Vec<Place>,
     ) -> bool {
-        let (asked_at, asks) = (Instant::now(), !wanted.is_empty());
+        let asked_at = Instant::now();
+        let asks = !wanted.is_empty();
         acknowledge_types.iter().for_each(|(lease, acknowledge_type)| {
             self.queue.ledger().decide(lease.job, *acknowledge_type)
         });
@@ -194,7 +196,8 @@ impl<'a> Worker<'a> {
                 ledger.confirm(lease.job);
             }
         }
-        let (got, asked) = (answer.leases.len(), self.appetite.records.unsigned_abs() as usize);
+        let got = answer.leases.len();
+        let asked = self.appetite.records.unsigned_abs() as usize;
         if got > asked {
             let what = format!("worker {} asks for {asked} records, and gets {got}", self.number);
             self.queue.world.broken(what);

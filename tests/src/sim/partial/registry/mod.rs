@@ -33,7 +33,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let is_unclean = case == CASES - 1;
     let name = if is_unclean { "an unclean election" } else { "clean elections" };
     stage.start(name, (&[Broker, Broker, Broker, Controller], 1), SETTINGS).await?;
-    let (world, ledger) = (stage.world.clone(), RefCell::default());
+    let world = stage.world.clone();
+    let ledger = RefCell::default();
     let brokers = world.shape.brokers();
     let of = stage.create(eagerly_compacted(), &brokers).await?;
     let auditor = Client::new(&world, 0, &ledger);

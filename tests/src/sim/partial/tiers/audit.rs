@@ -53,7 +53,8 @@ impl Audit {
 
     /// Checks all invariants that hold at every moment.
     pub(super) fn check(&mut self, stage: &Stage) -> Result<()> {
-        let (image, key) = (stage.world.metadata.image(), self.ledger.key());
+        let image = stage.world.metadata.image();
+        let key = self.ledger.key();
         let remote = image.remote().log(key).cloned().unwrap_or_default();
         let partition = image.topics().by_id(key.0).and_then(|topic| topic.partition(key.1));
         let epoch = partition.map(|partition| partition.leader_epoch);

@@ -50,7 +50,8 @@ impl Client {
 
     /// Returns whether the client is still wanted, and its topic is not purged.
     fn continues(&self) -> bool {
-        let (image, id) = (self.world.metadata.image(), self.ledger.id);
+        let image = self.world.metadata.image();
+        let id = self.ledger.id;
         let exists = image.topics().by_id(id).is_some() || image.trash().get(id).is_some();
         exists && !self.is_dismissed.load(Ordering::Relaxed)
     }
@@ -180,7 +181,8 @@ impl Client {
             partition_bytes_max: self.rng.random_range(1..50_usize) * RECORD_BYTES,
             ..ConsumerOptions::default()
         };
-        let (of, upheavals) = (self.ledger.of.clone(), self.ledger.book().upheavals);
+        let of = self.ledger.of.clone();
+        let upheavals = self.ledger.book().upheavals;
         let mut consumer = Consumer::new(self.world.cluster(self.id), options);
         consumer.assign([of.clone()]);
         consumer.seek_to(&of, OffsetAt::Start);
@@ -215,7 +217,8 @@ impl Client {
 
     /// Checks a record that a reader has got when it expected the offset `next`.
     fn check_read(&self, record: &Consumed, next: Offset, is_committed_only: bool) -> Result<()> {
-        let (offset, mark) = (record.offset, record.value.as_deref().and_then(Mark::of));
+        let offset = record.offset;
+        let mark = record.value.as_deref().and_then(Mark::of);
         let mut book = self.ledger.book();
         book.compare(offset, mark)?;
         let state = mark.and_then(|mark| book.uncommitted.get(&mark).copied());
@@ -229,7 +232,8 @@ impl Client {
     /// Accepts records in the share group. It joins late, when the first ones are only in the store.
     pub(super) async fn share(mut self) {
         sleep(Duration::from_millis(self.rng.random_range(0..8_000))).await;
-        let (cluster, topics) = (self.world.cluster(self.id), vec![self.ledger.of.topic.clone()]);
+        let cluster = self.world.cluster(self.id);
+        let topics = vec![self.ledger.of.topic.clone()];
         let mut consumer = ShareConsumer::new(&cluster, ShareOptions::in_group(SHARERS), topics);
         while self.continues() {
             for delivery in consumer.poll(PAUSE).await.unwrap_or_default() {

@@ -185,7 +185,8 @@ async fn diverge(scene: &mut Scene<'_>, ledger: &Ledger, leader: NodeId) -> Resu
 
 /// Elects a leader whenever the partition has none, until it takes records again.
 async fn elect_uncleanly(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    let (limit, acks) = (Instant::now() + EVENTUALLY, ledger.book().acks);
+    let limit = Instant::now() + EVENTUALLY;
+    let acks = ledger.book().acks;
     while !scene.watch(Duration::from_secs(1), |_| ledger.book().acks > acks).await? {
         let partition = scene.stage.partition(&ledger.of);
         ensure!(Instant::now() < limit, "{} does not recover: {partition:?}", ledger.of);

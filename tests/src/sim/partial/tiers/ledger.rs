@@ -150,7 +150,8 @@ impl Book {
         let kept = self.acknowledged.split_off(&self.start);
         for (offset, (_, sent)) in std::mem::replace(&mut self.acknowledged, kept) {
             // A leader may have counted one more record, and died before anyone saw it.
-            let (age, later) = (sent.elapsed(), self.end.get() - offset.get());
+            let age = sent.elapsed();
+            let later = self.end.get() - offset.get();
             let is_chosen = match kind {
                 Kind::Capped => later >= CAPPED_RECORDS,
                 Kind::Brief => age >= BRIEFLY,

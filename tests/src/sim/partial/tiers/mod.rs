@@ -100,7 +100,8 @@ impl<'a> Scene<'a> {
             let group = Resource::Group(SHARERS.into());
             stage.admin().alter_configs(&group, &changes(&settings), false).await?;
         }
-        let (clients, is_dismissed) = (JoinSet::new(), Arc::default());
+        let clients = JoinSet::new();
+        let is_dismissed = Arc::default();
         Ok(Self { stage, audits, has_queue, clients, hired: 0, is_dismissed })
     }
 
@@ -128,7 +129,8 @@ impl<'a> Scene<'a> {
         F: Future<Output = ()> + Send + 'static,
     {
         self.hired += 1;
-        let (world, is_dismissed) = (self.stage.world.clone(), Arc::clone(&self.is_dismissed));
+        let world = self.stage.world.clone();
+        let is_dismissed = Arc::clone(&self.is_dismissed);
         self.clients.spawn(work(Client::new(world, self.hired, ledger.clone(), is_dismissed)));
     }
 
@@ -236,7 +238,8 @@ impl<'a> Scene<'a> {
 
     /// Returns whether the bucket or the metadata has anything of a purged topic.
     fn has_remains(&self) -> bool {
-        let (world, image) = (&self.stage.world, self.stage.world.metadata.image());
+        let world = &self.stage.world;
+        let image = self.stage.world.metadata.image();
         let keys = self.audits.iter().map(|audit| audit.ledger.key());
         keys.filter(|(id, _)| image.topics().by_id(*id).is_none()).any(|key| {
             image.remote().log(key).is_some()

@@ -92,7 +92,8 @@ async fn trim(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
         book.released = book.released.max(before);
         before
     };
-    let (admin, wanted) = (scene.stage.admin(), [(ledger.of.clone(), Some(before))].into());
+    let admin = scene.stage.admin();
+    let wanted = [(ledger.of.clone(), Some(before))].into();
     let answer = timeout(PROMPTLY, admin.delete_records(&wanted)).await;
     if matches!(answer, Ok(Ok(each)) if each.iter().all(|(_, start)| start.is_ok())) {
         let mut book = ledger.book();
@@ -117,7 +118,8 @@ async fn toggle(scene: &mut Scene<'_>, ledger: &Ledger, mode: Mode) -> Result<()
     if !keeps_history {
         ledger.book().released = Offset(i64::MAX);
     }
-    let (resource, changes) = (Resource::Topic(ledger.of.topic.to_string()), changes(&settings));
+    let resource = Resource::Topic(ledger.of.topic.to_string());
+    let changes = changes(&settings);
     let alter = async |admin: &Admin| admin.alter_configs(&resource, &changes, false).await;
     let is_set = |image: &Image| {
         let values = image.configs().of_topic(&ledger.of.topic);
@@ -138,7 +140,8 @@ async fn reassign(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
         scene.count("reassignment");
         replicas.shuffle(&mut scene.stage.rng);
         replicas.truncate(scene.stage.rng.random_range(2..=3));
-        let (admin, targets) = (scene.stage.admin(), [(ledger.of.clone(), Some(replicas))]);
+        let admin = scene.stage.admin();
+        let targets = [(ledger.of.clone(), Some(replicas))];
         drop(admin.reassign_each(&targets, ReplicationFactor::MayChange).await);
         scene.watch_up_to(1_000).await?;
         drop(admin.elect_leaders(Election::Preferred, None).await);
@@ -174,7 +177,8 @@ async fn insist(
     request: impl AsyncFn(&Admin) -> Result<(), client::Error>,
     is_done: impl Fn(&Image) -> bool,
 ) -> Result<()> {
-    let (admin, mut answer) = (scene.stage.admin(), Ok(()));
+    let admin = scene.stage.admin();
+    let mut answer = Ok(());
     for _ in 0..ATTEMPTS {
         answer = Box::pin(request(&admin)).await;
         let time = Duration::from_secs(2);

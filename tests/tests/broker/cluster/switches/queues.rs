@@ -28,12 +28,13 @@ async fn from_sapwood() -> Pair {
 }
 
 async fn from_kafka(release: &str) -> (Pair, Child, TempDir) {
-    let (kafka, dir) =
-        (KafkaRelease::install(release).expect("jars"), TempDir::new().expect("a dir"));
+    let kafka = KafkaRelease::install(release).expect("jars");
+    let dir = TempDir::new().expect("a dir");
     let mut node = Properties::alone(dir.path());
     prepare(&mut node);
     kafka.format(&node, &["--standalone"]).expect("Kafka formats the node");
-    let (child, new) = (kafka.launch(&node).expect("Java"), Sapwood::start().expect("a broker"));
+    let child = kafka.launch(&node).expect("Java");
+    let new = Sapwood::start().expect("a broker");
     let serves = || is_serving(node.address()).then_some(());
     wait::until_slowly("Kafka to serve", 3 * LIMIT, serves).expect("in time");
     let addresses = [node.address(), new.address()];
@@ -71,7 +72,8 @@ async fn switch((link, [source, _]): &Pair) {
     }
     let plan = run_sapwood(&source.to_string(), "migrate --method link").expect("a plan");
     assert!(plan.contains("1 share group (workers)"), "{plan}");
-    let (options, topics) = (ShareOptions::in_group(WORKERS), vec![link.topic.clone()]);
+    let options = ShareOptions::in_group(WORKERS);
+    let topics = vec![link.topic.clone()];
     let early = ShareConsumer::new(&link.here.cluster(), options, topics).poll(LIMIT).await;
     assert!(early.expect_err("a copy").to_string().contains("is the copy of a link"));
 

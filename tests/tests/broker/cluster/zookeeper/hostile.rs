@@ -93,8 +93,11 @@ fn mutated_frames_get_a_response_or_close_their_connection() {
     victim.create("/victim", "mine", EPHEMERAL).expect("a node");
     victim.get("/victim", true).expect("a watch");
 
-    let (mut rng, frames) = (StdRng::seed_from_u64(30), valid_frames());
-    let (mut attacker, mut codes, mut closed) = (ZkClient::to(&broker), BTreeSet::new(), 0);
+    let mut rng = StdRng::seed_from_u64(30);
+    let frames = valid_frames();
+    let mut attacker = ZkClient::to(&broker);
+    let mut codes = BTreeSet::new();
+    let mut closed = 0;
     for frame in frames.iter().cycle().take(5000) {
         let frame = mutated(frame, &mut rng);
         match attacker.exchange(&frame) {

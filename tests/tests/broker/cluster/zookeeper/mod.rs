@@ -42,7 +42,8 @@ fn document(client: &mut ZkClient, path: &str) -> Value {
 #[test]
 fn nodes_sessions_and_watches_follow_zookeepers_rules() {
     let broker = broker();
-    let (mut owner, mut other) = (ZkClient::to(&broker), ZkClient::to(&broker));
+    let mut owner = ZkClient::to(&broker);
+    let mut other = ZkClient::to(&broker);
     assert_eq!(owner.create("/a/b", "", 0), Err(NO_NODE));
     assert_eq!(other.exists("/a", true), Err(NO_NODE));
     assert_eq!(owner.create("/a", "one", 0), Ok("/a".into()));
@@ -79,7 +80,8 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     assert_eq!(document(&mut client, "/brokers/ids/1")["port"], broker.address().port());
     assert_eq!(client.children("/brokers/topics", true), Ok(String::new()));
 
-    let (config, one) = (r#"{"config":{"retention.ms":"777"}}"#, r#"{"partitions":{"0":[1]}}"#);
+    let config = r#"{"config":{"retention.ms":"777"}}"#;
+    let one = r#"{"partitions":{"0":[1]}}"#;
     assert_eq!(client.create("/brokers/topics/t", one, 0), Err(BAD_ARGUMENTS));
     assert_eq!(client.set("/config/topics/t", config, -1), Err(NO_NODE));
     client.create("/config/topics/t", config, 0).expect("the settings");
@@ -90,7 +92,8 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     client.set("/brokers/topics/t", two, -1).expect("another partition");
     assert_eq!(document(&mut client, "/brokers/topics/t/partitions/1/state")["leader"], 1);
 
-    let (admin, path) = (TestClient::to(broker.address()).admin(), "/consumers/g/offsets/t/1");
+    let admin = TestClient::to(broker.address()).admin();
+    let path = "/consumers/g/offsets/t/1";
     assert_eq!(client.get(path, false), Err(NO_NODE));
     assert_eq!(client.set(path, "many", -1), Err(BAD_ARGUMENTS));
     client.set(path, "42", -1).expect("a commit");
@@ -118,7 +121,8 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
 #[tokio::test]
 async fn share_groups_and_streams_groups_are_not_listed_as_consumers() {
     let broker = broker();
-    let (kafka, mut client) = (TestClient::to(broker.address()), ZkClient::to(&broker));
+    let kafka = TestClient::to(broker.address());
+    let mut client = ZkClient::to(&broker);
     let topic = kafka.create(NewTopic::new("t").partitions(1)).await.expect("a topic");
     let start = [(partition(&topic, 0), Offset::ZERO)].into();
     kafka.admin().alter_share_offsets("workers", &start).await.expect("a share group");
@@ -133,7 +137,8 @@ async fn share_groups_and_streams_groups_are_not_listed_as_consumers() {
 #[tokio::test]
 async fn an_offset_has_the_time_of_its_commit() {
     let broker = broker();
-    let (mut client, admin) = (ZkClient::to(&broker), TestClient::to(broker.address()).admin());
+    let mut client = ZkClient::to(&broker);
+    let admin = TestClient::to(broker.address()).admin();
     client.create("/config/topics/t", r#"{"config":{}}"#, 0).expect("the settings");
     client.create("/brokers/topics/t", r#"{"partitions":{"0":[1]}}"#, 0).expect("the topic");
     let path = "/consumers/g/offsets/t/0";
@@ -155,7 +160,8 @@ async fn an_offset_has_the_time_of_its_commit() {
         } else {
             client.set(path, "1", -1).expect("a commit");
         }
-        let (after, [created, modified]) = (now(&mut client), times(&mut client, path));
+        let after = now(&mut client);
+        let [created, modified] = times(&mut client, path);
         assert!((before..=after).contains(&modified), "{modified} is not in {before}..={after}");
         assert_eq!(created, modified);
     }
@@ -163,7 +169,8 @@ async fn an_offset_has_the_time_of_its_commit() {
 
 #[test]
 fn the_tutorials_command_creates_a_topic() {
-    let (broker, dir) = (broker(), TempDir::new().expect("a directory"));
+    let broker = broker();
+    let dir = TempDir::new().expect("a directory");
     CmdOutput::by_sapwood(&["install-shims", &dir.path().display().to_string()]).expect("shims");
     let port = address(&broker).port();
     let line = format!(
@@ -184,7 +191,8 @@ fn the_tutorials_command_works_as_typed_with_and_without_the_service() {
         properties.set("listeners", &everywhere).set("zookeeper.listener", "0.0.0.0:2181");
     });
     let mut lab = lab.expect("a lab");
-    let (machine, dir) = (&mut lab.machines[0], TempDir::new().expect("a directory"));
+    let machine = &mut lab.machines[0];
+    let dir = TempDir::new().expect("a directory");
     CmdOutput::by_sapwood(&["install-shims", &dir.path().display().to_string()]).expect("shims");
     let mut script = Command::new(dir.path().join("kafka-topics.sh"));
     let line =

@@ -144,7 +144,8 @@ fn obstacles_in_the_metadata_are_found_and_all_groups_are_counted() {
     let [_, _, node] = three_nodes(&dir);
     let topic_id = Uuid::from_u128(7 << 64);
     let partition = |partition_id, replicas: &[i32], isr: &[i32]| {
-        let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
+        let replicas = replicas.to_vec();
+        let isr = isr.to_vec();
         MetadataRecord::Partition(PartitionRecord {
             topic_id,
             partition_id,
@@ -185,7 +186,8 @@ fn obstacles_in_the_metadata_are_found_and_all_groups_are_counted() {
 fn obstacles_in_the_directories_are_found() {
     let dir = TempDir::new().expect("a directory");
     let [mut node, ..] = three_nodes(&dir);
-    let (data, second) = (node.log_dir(), dir.path().join("second"));
+    let data = node.log_dir();
+    let second = dir.path().join("second");
     fs::create_dir(&second).expect("a directory");
     copy(&data.join("numbers-2"), &second.join("numbers-2"));
     let identity = format!("version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n");

@@ -34,7 +34,8 @@ fn releasing_a_node_that_has_not_run_since_its_adoption_restores_every_file() {
 #[test]
 fn a_release_keeps_the_schemas_and_asks_for_another_registry() {
     let mut broker = Sapwood::start().expect("a broker");
-    let (at, schema) = (broker.address().to_string(), broker.properties().dir().join("a.avsc"));
+    let at = broker.address().to_string();
+    let schema = broker.properties().dir().join("a.avsc");
     fs::write(&schema, r#"{"type": "fixed", "name": "Key", "size": 8}"#).expect("a file");
     run_sapwood(&at, "cluster config set schema.registry.enable=true").expect("a registry");
     run_sapwood(&at, &format!("schema register orders-key {}", schema.display())).expect("an id");

@@ -30,7 +30,8 @@ fn a_killed_adoption_is_complete_or_can_be_repeated() {
     };
     let node = fresh();
     adopt(&node, &[]);
-    let (expected, mut kills) = (contents(&node.log_dir()), 0);
+    let expected = contents(&node.log_dir());
+    let mut kills = 0;
     for calls in ["/^pwrite", "fsync", "fdatasync", "/^rename", "/^mkdir"] {
         for nth in 1.. {
             fs::remove_dir_all(node.dir()).expect("it is removed");

@@ -19,13 +19,16 @@ enum Quorum {
 /// Returns the settings of nodes with these roles and a static quorum.
 fn configure(dir: &Path, roles: &[&str]) -> Vec<Properties> {
     let brokers = roles.iter().filter(|role| role.contains("broker")).count();
-    let (replicas, majority) = (brokers.to_string(), brokers.div_ceil(2).to_string());
-    let (mut nodes, mut voters) = (Vec::new(), Vec::new());
+    let replicas = brokers.to_string();
+    let majority = brokers.div_ceil(2).to_string();
+    let mut nodes = Vec::new();
+    let mut voters = Vec::new();
     for (role, id) in roles.iter().zip(1..) {
         let home = dir.join(format!("node-{id}"));
         fs::create_dir(&home).expect("a directory");
         let mut node = Properties::alone(&home);
-        let (first, second) = (node.address().to_string(), format!("127.0.0.1:{}", free_port()));
+        let first = node.address().to_string();
+        let second = format!("127.0.0.1:{}", free_port());
         match *role {
             "broker" => node.set("listeners", &format!("PLAINTEXT://{first}")),
             "controller" => {

@@ -159,7 +159,8 @@ fn a_majority_founds_the_cluster_if_the_disk_with_the_longest_log_is_lost() {
 fn a_separate_metadata_dir_is_adopted() {
     let dir = TempDir::new().expect("a directory");
     let mut node = node_with("4.4.0-stopped", dir.path());
-    let (data, separate) = (node.log_dir(), dir.path().join("metadata"));
+    let data = node.log_dir();
+    let separate = dir.path().join("metadata");
     fs::create_dir(&separate).expect("a directory");
     fs::rename(data.join(METADATA), separate.join(METADATA)).expect("a rename");
     // Kafka before 3.7 writes no directory id.
@@ -223,8 +224,8 @@ fn an_adopted_broker_does_not_give_up_its_partitions_to_an_empty_cluster() {
     let controller = controller.expect("a new cluster");
     let dir = TempDir::new().expect("a directory");
     let mut node = node_with("4.4.0-cluster/node-1", dir.path());
-    let (key, listener) =
-        ("controller.quorum.bootstrap.servers", format!("PLAINTEXT://{}", node.address()));
+    let key = "controller.quorum.bootstrap.servers";
+    let listener = format!("PLAINTEXT://{}", node.address());
     node.set("process.roles", "broker")
         .set("listeners", &listener)
         .set(key, controller.properties().get(key));

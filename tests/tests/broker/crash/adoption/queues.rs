@@ -127,7 +127,8 @@ async fn kafka_continues_both_types_of_groups_and_hands_them_back() {
     let node = broker.properties().clone();
     set(&client, WORKERS, ("share.delivery.count.limit", "10")).await;
     set(&client, WORKERS, ("share.record.ttl.ms", "86400000")).await;
-    let (mut due, mut end) = (Vec::from_iter(0..8), 8);
+    let mut due = Vec::from_iter(0..8);
+    let mut end = 8;
     // Each program releases the second record that it gets, and adds three.
     let mut take_turn = async || {
         let client = TestClient::to(node.address());

@@ -58,9 +58,10 @@ fn await_numbers(broker: &Sapwood, count: usize) {
 #[test]
 fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (authority, file) =
-        (Authority::new("ours").expect("an authority"), dir.path().join("link"));
-    let (_source, here) = (start_source(&authority, &file), start_target());
+    let authority = Authority::new("ours").expect("an authority");
+    let file = dir.path().join("link");
+    let _source = start_source(&authority, &file);
+    let here = start_target();
     let plan = CmdOutput::by_sapwood(&["migrate", "--command-config", &text(&file)]);
     assert!(plan.expect("sapwood runs").out.contains("needs password.encoder.secret"));
 
@@ -79,7 +80,8 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     let described = run(&here, "link describe old -o json");
     assert!(described.contains("ssl.truststore.certificates=[1 certificate]"), "{described}");
 
-    let (key, value) = ("ssl.keystore.location".into(), text(&authority.certificate()));
+    let key = "ssl.keystore.location".into();
+    let value = text(&authority.certificate());
     let with_file = LinkSpec {
         name: "new".into(),
         settings: vec![LinkSetting { key, value }],
@@ -94,9 +96,10 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
 #[ignore = "slow: switches"]
 fn producers_and_groups_move_in_over_tls() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (authority, file) =
-        (Authority::new("ours").expect("an authority"), dir.path().join("link"));
-    let (source, here) = (start_source(&authority, &file), start_target());
+    let authority = Authority::new("ours").expect("an authority");
+    let file = dir.path().join("link");
+    let source = start_source(&authority, &file);
+    let here = start_target();
     run(&here, &format!("link create old --source-config {}", text(&file)));
     await_text(&here, "link list -o json", "\"lag\": 0");
     let consume = "topic consume orders -g readers -o start -n 3 -q";
@@ -109,7 +112,8 @@ fn producers_and_groups_move_in_over_tls() {
 #[test]
 #[ignore = "slow: runs Java's keytool"]
 fn a_link_keeps_its_client_certificate_when_the_files_are_gone() {
-    let (dir, authority) = (tempfile::tempdir().expect("a directory"), Authority::new("ours"));
+    let dir = tempfile::tempdir().expect("a directory");
+    let authority = Authority::new("ours");
     let authority = authority.expect("an authority");
     let (store, certificate) = key_store(dir.path(), "PKCS12");
     let (source, address) = start_with_tls(&authority, |properties| {
@@ -117,7 +121,8 @@ fn a_link_keeps_its_client_certificate_when_the_files_are_gone() {
             .set("ssl.client.auth", "required")
             .set("ssl.truststore.location", &text(&certificate));
     });
-    let (mut here, file) = (start_target(), dir.path().join("link"));
+    let mut here = start_target();
+    let file = dir.path().join("link");
     run(&source, "topic create orders");
     let settings = format!(
         "security.protocol=SSL\nssl.truststore.location={}\nssl.keystore.location={}\nssl.keystore.password=a store's\n",

@@ -36,9 +36,10 @@ impl Pair {
                 .set("transaction.state.log.num.partitions", "1");
             theirs(properties);
         });
-        let (kafka, broker) =
-            (kafka.expect("Apache Kafka"), Sapwood::start_with(ours).expect("a broker"));
-        let (source, here) = (Side(kafka.properties().address().to_string()), Side::of(&broker));
+        let kafka = kafka.expect("Apache Kafka");
+        let broker = Sapwood::start_with(ours).expect("a broker");
+        let source = Side(kafka.properties().address().to_string());
+        let here = Side::of(&broker);
         source.run("topic create orders -p 1");
         Self { kafka, broker, source, here }
     }

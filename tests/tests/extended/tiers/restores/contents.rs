@@ -67,7 +67,8 @@ async fn assert_everything_survives(old_nodes: usize, new_nodes: usize) {
     let admin = |cluster: &Cluster| TestClient::to(cluster.brokers[0].address()).admin();
     let start = BTreeMap::from([(first.clone(), Offset(7))]);
     admin(&old).alter_share_offsets("workers", &start).await.expect("the group is empty");
-    let (before, old_id) = (describe(&old), json_of(&old, "cluster info")["cluster_id"].clone());
+    let before = describe(&old);
+    let old_id = json_of(&old, "cluster info")["cluster_id"].clone();
     assert_eq!(before["offsets"], json!([40, 40, 40]));
     await_backup(old.brokers[0].address());
     drop(old);
@@ -157,7 +158,8 @@ async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_t
 async fn table(log: &Log) -> (BTreeMap<Vec<u8>, Vec<u8>>, usize) {
     log.offset(LATEST);
     let read = log.client().read_all(&Log::topic(), 1).await.expect("the topic is read");
-    let (mut table, mut count) = (BTreeMap::new(), 0);
+    let mut table = BTreeMap::new();
+    let mut count = 0;
     for record in read.into_values().flatten() {
         let key = record.key.expect("a key").to_vec();
         match record.value {
@@ -173,7 +175,8 @@ async fn table(log: &Log) -> (BTreeMap<Vec<u8>, Vec<u8>>, usize) {
 async fn a_compacted_topic_is_restored_to_the_disk_without_its_deleted_keys() {
     let folder = Folder::create();
     let old = Tiered::start_with(&folder, |it| _ = it.set("log.cleaner.backoff.ms", "100"));
-    let (log, client) = (&old.log, old.log.client());
+    let log = &old.log;
+    let client = old.log.client();
     log.create("-p 1 -c cleanup.policy=compact -c segment.bytes=1048576");
     let record = |key: i64, value| Record::new(Log::topic(), value_of(value)).key(key.to_string());
     // Keys 10 and 11 are written only once.

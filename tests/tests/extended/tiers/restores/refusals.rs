@@ -26,7 +26,8 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
     old.log.create("-p 1");
     old.log.write(0..64);
     old.await_backup();
-    let (node, dir) = (old.broker.properties().clone(), old.broker.properties().log_dir());
+    let node = old.broker.properties().clone();
+    let dir = old.broker.properties().log_dir();
     let assert_refused = || {
         let refusal = try_restore(&node, "");
         let names_dir = refusal.err.contains(&dir.display().to_string());
@@ -34,7 +35,8 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
     };
     assert_refused();
     old.broker.stop().expect("the broker stops");
-    let (data, store) = (files(&dir), files(&folder.root()));
+    let data = files(&dir);
+    let store = files(&folder.root());
     assert_refused();
     assert_unchanged(&dir, &data);
     // An announcement would stop the garbage collections of the old cluster.
@@ -93,7 +95,8 @@ async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
         let trim = format!("sapwood topic trim logs -p 0 -o {}", remote_segment.remote_segment.end);
         assert!(done["notes"].to_string().contains(&trim), "{done}");
     });
-    let (log, start) = (&new.log, remote_segment.remote_segment.end.get());
+    let log = &new.log;
+    let start = remote_segment.remote_segment.end.get();
     log.await_offset(LATEST, HISTORY);
     log.run(&format!("topic trim logs -o {start} -y"));
     log.write(HISTORY..END);
@@ -138,7 +141,8 @@ fn a_node_that_was_restored_from_another_backup_cannot_join() {
 /// Its steps delay commits, and return the offsets of all groups.
 #[test]
 fn only_a_user_with_cluster_action_may_take_part_in_a_backup() {
-    let (folder, mut logins) = (Folder::create(), String::new());
+    let folder = Folder::create();
+    let mut logins = String::new();
     let tiered = Tiered::start_with(&folder, |properties| logins = acls::guard(properties));
     let allow = |operation: &str| {
         tiered.log.run(&format!("acl create --allow ada --cluster --operation {operation}"));

@@ -28,8 +28,10 @@ fn an_open_transaction_is_aborted_and_its_producer_cannot_commit_the_second_half
     let connect = |tiered: &Tiered, id| RawProducer::connect(tiered.broker.address(), id, "logs");
     let old = Tiered::start(&folder);
     old.log.create("-p 1 -c retention.ms=-1");
-    let (mut shop, mut bank) = (connect(&old, "shop"), connect(&old, "bank"));
-    let (paid, half) = (shop.init(TIMEOUT_MS), bank.init(TIMEOUT_MS));
+    let mut shop = connect(&old, "shop");
+    let mut bank = connect(&old, "bank");
+    let paid = shop.init(TIMEOUT_MS);
+    let half = bank.init(TIMEOUT_MS);
     assert_eq!(settled(|| shop.write(paid, 0)), ErrorCode::None);
     shop.end(paid, true).expect("it is committed");
     await_ends(&mut shop, (2, 2));

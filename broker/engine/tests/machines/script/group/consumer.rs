@@ -116,7 +116,8 @@ pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) 
             let reads = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
             let stale = stale_pattern.as_ref().map(|it| format!(", {} is stale", it.pattern));
             let ok = ErrorCode::None.name();
-            let (reads, stale) = (reads.unwrap_or_default(), stale.unwrap_or_default());
+            let reads = reads.unwrap_or_default();
+            let stale = stale.unwrap_or_default();
             format!("heartbeat {ok} epoch={epoch}{reads}{stale}")
         }
     }

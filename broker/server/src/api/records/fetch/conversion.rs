@@ -86,8 +86,9 @@ impl FetchContext {
                 return attempt;
             }
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
-            let (left, memory, stored) =
-                (self.limits.bytes_max, self.memory_pool.clone(), attempt.records_len());
+            let left = self.limits.bytes_max;
+            let memory = self.memory_pool.clone();
+            let stored = attempt.records_len();
             let round = ConversionAttempt {
                 format,
                 memory,

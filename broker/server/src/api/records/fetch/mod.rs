@@ -248,7 +248,8 @@ impl FetchContext {
     }
 
     fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
-        let (topics, image) = (self.broker.partitions.registry.topics(), self.broker.image());
+        let topics = self.broker.partitions.registry.topics();
+        let image = self.broker.image();
         let mut visits = AttemptState {
             topics: &topics,
             image: &image,
@@ -259,8 +260,8 @@ impl FetchContext {
         };
         let pass_id = match self.responder.session().cloned() {
             Some(session) => {
-                let (parameters, has_headroom) =
-                    (self.parameters(&image), visits.pass.has_headroom());
+                let parameters = self.parameters(&image);
+                let has_headroom = visits.pass.has_headroom();
                 let mut session = session.lock();
                 if session.partitions() > 0 {
                     visits.pass.record_unvisited();
@@ -324,7 +325,8 @@ impl FetchContext {
         (key, wanted): (Key, &PartitionRequest),
         subscription: Option<Subscription<'_>>,
     ) {
-        let (topics, image) = (visits.topics, visits.image);
+        let topics = visits.topics;
+        let image = visits.image;
         let hosted = self
             .readable
             .check(&key.0)
@@ -446,8 +448,8 @@ impl FetchContext {
         partition: &Partition,
         fetch: &partition::Fetch,
     ) -> Result<Fetched, ErrorCode> {
-        let (sent, now) =
-            (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
+        let sent = &self.broker.replication.throttles.sent;
+        let now = self.broker.platform.clock.instant();
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
         if !sent.wait(rate, now).is_zero() {
             return fetch_nothing(partition, fetch);

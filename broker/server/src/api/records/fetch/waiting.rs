@@ -58,7 +58,8 @@ impl FetchContext {
         for Records { hosted, offsets, .. } in
             attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok())
         {
-            let (reader, waker) = (self.limits.reader, signal.waker());
+            let reader = self.limits.reader;
+            let waker = signal.waker();
             let place = hosted
                 .lock_briefly()
                 .map(|mut partition| partition.park_reader(reader, offsets, waker));

@@ -222,7 +222,8 @@ impl Session {
         self.passes += 1;
         let first = self.first;
         let place = |slot: &usize| slot.wrapping_sub(first);
-        let (mut due, mut backlog) = (rotated(&self.due, first), rotated(&self.backlog, first));
+        let mut due = rotated(&self.due, first);
+        let mut backlog = rotated(&self.backlog, first);
         loop {
             let next_due = due.peek().map_or(usize::MAX, place);
             let waiting = backlog.next_if(|slot| has_headroom && place(slot) <= next_due);

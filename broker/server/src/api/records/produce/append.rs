@@ -80,7 +80,8 @@ impl ProduceContext {
         pending: &mut PendingAcks,
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
-        let (broker, batch) = (&self.broker, records.into_batch()?);
+        let broker = &self.broker;
+        let batch = records.into_batch()?;
         let bytes = batch.size_in_bytes() as u64;
         let records = u64::from(batch.header().record_count.unsigned_abs());
         let origin = Origin::Client { verified: verified_at.is_some() };

@@ -123,7 +123,8 @@ fn produce(
     if context.version >= PRODUCE_BATCHES_SINCE {
         return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
     }
-    let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
+    let broker = Arc::clone(call.broker);
+    let topics = request.topic_data;
     let memory_pool = context.memory_pool.clone();
     let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
     Stage::Running(Box::pin(

@@ -20,7 +20,8 @@ impl ProduceContext {
     /// partitions. Otherwise, it would write no marker to them, and their consumers would wait forever (KIP-890).
     pub(super) fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
         let id = self.transaction.clone()?;
-        let (mut partitions, mut producer) = (BTreeSet::new(), None);
+        let mut partitions = BTreeSet::new();
+        let mut producer = None;
         for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             let Ok(accepted) = accepted else { continue };
             let Some(writer) = accepted.records.transaction() else { continue };

@@ -52,7 +52,8 @@ struct ReadPosition {
 impl ReadPosition {
     /// Plans a read of somewhat more than `records`, which ends before a long run of finished ones.
     fn new(state: &State, from: i64, records: i64) -> Option<Self> {
-        let (window, settings) = (state.window.as_ref()?, Arc::clone(&state.settings));
+        let window = state.window.as_ref()?;
+        let settings = Arc::clone(&state.settings);
         let mut turn = Self { from, settings, bytes: 0, open_from: window.needs_records_from() };
         let least = if turn.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
         let span = (records.min(turn.settings.locks_max.into()) * 3 / 2).max(least as i64);
@@ -102,7 +103,8 @@ impl Acquisition {
         exchange: &mut Exchange,
         meter: Option<Meter>,
     ) -> Self {
-        let (broker, session) = (Arc::clone(call.broker), Arc::clone(&exchange.session));
+        let broker = Arc::clone(call.broker);
+        let session = Arc::clone(&exchange.session);
         let mut state = session.state.lock();
         let fetches = request.max_records > 0 && request.max_bytes > 0;
         let fetched = state.partitions.iter().filter(|(_, it)| it.is_fetched && fetches);
@@ -180,8 +182,8 @@ impl Acquisition {
     pub(super) async fn run(
         mut self,
     ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
-        let (mut queue_slots, mut has_ended) =
-            (std::mem::take(&mut self.queue_slots), self.session.has_ended.subscribe());
+        let mut queue_slots = std::mem::take(&mut self.queue_slots);
+        let mut has_ended = self.session.has_ended.subscribe();
         let loaded_by = Instant::now() + LOAD_WAIT;
         for Attachment { share, round, .. } in queue_slots
             .iter()
@@ -193,10 +195,12 @@ impl Acquisition {
             }
         }
         let mut reseated = BTreeSet::new();
-        let (broker, group) = (Arc::clone(&self.broker), Arc::clone(self.session.group()));
+        let broker = Arc::clone(&self.broker);
+        let group = Arc::clone(self.session.group());
         let mut hint = std::pin::pin!(broker.shares.hints.await_hint(&group));
         while !*has_ended.borrow_and_update() && self.may_still_read(&queue_slots) {
-            let (is_last, mut wake_at) = (Instant::now() >= self.deadline, self.deadline);
+            let is_last = Instant::now() >= self.deadline;
+            let mut wake_at = self.deadline;
             self.demand.records = self.allowance(&queue_slots);
             for (place, queue_slot) in &mut queue_slots {
                 if queue_slot
@@ -254,7 +258,8 @@ impl Acquisition {
         if self.records_max <= self.quick_records {
             return self.records_max;
         }
-        let (mut backlog, mut fetches) = (0_u64, 1);
+        let mut backlog = 0_u64;
+        let mut fetches = 1;
         for queue_slot in queue_slots.iter().flat_map(|(_, queue_slot)| queue_slot) {
             let share = &queue_slot.attachment.share;
             let Ok(offsets) = share.check_leader() else { continue };
@@ -333,7 +338,8 @@ impl Acquisition {
             let count = acquired[0].count;
             let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
-            let (attachment, round) = (Arc::clone(&queue_slot.attachment), queue_slot.round);
+            let attachment = Arc::clone(&queue_slot.attachment);
+            let round = queue_slot.round;
             self.memory.resize(self.memory.bytes() + bytes.len());
             // A fetch that may wait for more must not keep deleted files on the disk.
             let may_wait = self.memory.bytes() < self.bytes_min;
@@ -364,8 +370,10 @@ impl Acquisition {
     ) -> Result<Option<Chunk>, ErrorCode> {
         let isolation = isolation(&turn.settings);
         let wanted = turn.bytes.max(2 * self.bytes_min);
-        let (place, bytes_max) = ((&share.hosted, Offset(turn.from)), wanted.min(self.bytes_left));
-        let (partitions, tenant) = (&self.broker.partitions, &self.memory_pool.tenant);
+        let place = (&share.hosted, Offset(turn.from));
+        let bytes_max = wanted.min(self.bytes_left);
+        let partitions = &self.broker.partitions;
+        let tenant = &self.memory_pool.tenant;
         let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
         let chunk = match read {
             Ok(chunk) => chunk,
@@ -402,8 +410,8 @@ impl Acquisition {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;
             let Some(window) = state.open_window() else { return (Vec::new(), None) };
-            let (acquired, next) =
-                (window.acquire(&self.demand, time, turn.from, &batches), window.wanted());
+            let acquired = window.acquire(&self.demand, time, turn.from, &batches);
+            let next = window.wanted();
             state.has_delivered |= !acquired.is_empty();
             if !acquired.is_empty() && state.next_round() == queue_slot.round {
                 state.want_round();

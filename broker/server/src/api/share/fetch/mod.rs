@@ -46,7 +46,8 @@ impl Api for ShareFetchRequest {
     }
 
     fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareFetchResponse> {
-        let (version, epoch) = (call.version(), request.share_session_epoch);
+        let version = call.version();
+        let epoch = request.share_session_epoch;
         if let Some(why) = contradiction(&request) {
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &why));
         }
@@ -56,7 +57,8 @@ impl Api for ShareFetchRequest {
             Err(error) => return refusal(request, version, &error),
         };
         exchange.acknowledge(&request.topics, request.is_renew_ack);
-        let (stored_by, lock) = (exchange.deadline(), exchange.lock_duration());
+        let stored_by = exchange.deadline();
+        let lock = exchange.lock_duration();
         let subscribed =
             if epoch == CLOSE { Ok(Vec::new()) } else { subscribe(&exchange, &request) };
         if epoch == CLOSE || subscribed.is_err() {
@@ -66,7 +68,8 @@ impl Api for ShareFetchRequest {
             Ok(added) => added,
             Err(error) => return refusal(request, version, &error),
         };
-        let (meter, activity) = (Meter::of(&call), call.peer.activity());
+        let meter = Meter::of(&call);
+        let activity = call.peer.activity();
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
         let mut fetch = Box::pin(async move {
             let (deliveries, permit) = acquisition.run().await;
@@ -137,7 +140,8 @@ fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Pla
 /// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns the new ones, or `None` if too many
 /// do not exist.
 fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option<Vec<Place>> {
-    let (partitions, mut added) = (&mut exchange.session.state.lock().partitions, Vec::new());
+    let partitions = &mut exchange.session.state.lock().partitions;
+    let mut added = Vec::new();
     for topic in &request.topics {
         for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
             let place = (TopicId(topic.topic_id), index);
@@ -241,7 +245,8 @@ fn response(
 fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activity>) {
     delivery.attachment.share.metrics.delivered.add(delivery.records().unsigned_abs());
     let Delivery { attachment, acquired, bytes, .. } = delivery;
-    let (share, size) = (&attachment.share, bytes.len());
+    let share = &attachment.share;
+    let size = bytes.len();
     share.hosted.metrics.bytes_out.add(size as u64);
     share.hosted.traffic.bytes_out.add(size as u64);
     activity.inspect(|activity| activity.note_bytes(&share.hosted.id.topic, Direction::Out, size));

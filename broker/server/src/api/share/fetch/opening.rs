@@ -73,7 +73,8 @@ pub(super) async fn describe(
     else {
         return Ok(described);
     };
-    let (batches, source) = (chunk.batches.clone(), Arc::clone(share));
+    let batches = chunk.batches.clone();
+    let source = Arc::clone(share);
     let open = move || {
         let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
         add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
@@ -92,14 +93,16 @@ fn add_records(
     header: Option<&[u8]>,
     facts: impl Fn(Preview<'_>) -> RecordFacts,
 ) -> Result<Vec<Batch>, Offset> {
-    let (mut opened, mut left) = (Vec::new(), RECORDS_MAX);
+    let mut opened = Vec::new();
+    let mut left = RECORDS_MAX;
     for (batch, mut it) in batches.iter().zip(described) {
         if left == 0 {
             break;
         }
         if it.is_delivered && it.offsets.end > from {
             it.records_from = from;
-            let (records, end) = (it.records.insert(Vec::new()), &mut it.offsets.end);
+            let records = it.records.insert(Vec::new());
+            let end = &mut it.offsets.end;
             let visit = |record: Preview<'_>| match record.offset.get() {
                 offset if offset < from => {}
                 offset if records.len() == left => *end = offset.min(*end),
@@ -135,10 +138,11 @@ pub(super) async fn select(
     acquired: &[Acquired],
     is_scattered: bool,
 ) -> Bytes {
-    let (mut selected, mut position) = (Vec::new(), 0);
+    let mut selected = Vec::new();
+    let mut position = 0;
     for batch in chunk.batches {
-        let (Range { start, end }, bytes) =
-            (offsets(&batch), position..position + batch.size_in_bytes());
+        let Range { start, end } = offsets(&batch);
+        let bytes = position..position + batch.size_in_bytes();
         let later = &acquired[acquired.partition_point(|it| it.offsets.end <= start)..];
         let within = later
             .iter()
@@ -188,8 +192,10 @@ pub(super) async fn select(
 
 /// Returns a batch with only these records, as compaction would. It passes the earlier ones without copying anything.
 fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
-    let (header, wanted) = (batch.header(), ranges.first()?.start..ranges.last()?.end);
-    let (timestamp_type, leader_epoch) = (header.timestamp_type(), header.partition_leader_epoch);
+    let header = batch.header();
+    let wanted = ranges.first()?.start..ranges.last()?.end;
+    let timestamp_type = header.timestamp_type();
+    let leader_epoch = header.partition_leader_epoch;
     let mut reduced =
         BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
     let data = decompress(header.compression(), &batch.stored_records(), len_max).ok()?;

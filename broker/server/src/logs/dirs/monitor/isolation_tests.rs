@@ -29,7 +29,8 @@ fn assert_isolated<F: Future<Output = ()> + Send + 'static>(
     writer: impl Fn(Arc<DiskMonitor>, Disks, mpsc::Sender<()>) -> F,
 ) {
     for threads in [1, 2, 4, 8] {
-        let (runtime, disks) = (runtime(threads), Disks::default());
+        let runtime = runtime(threads);
+        let disks = Disks::default();
         let (sender, messages) = mpsc::channel();
         let hang = disks.write();
         let writers = 3 * threads;

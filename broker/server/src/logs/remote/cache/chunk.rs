@@ -51,7 +51,9 @@ impl CachedChunk {
         if !begins_within || end > limit || (limit == remote_segment.end && end < limit) {
             return Err(format!("the batches do not have the offsets from {start} to {limit}"));
         }
-        let (mut marks, mut position, mut marked) = (Vec::new(), 0, 0);
+        let mut marks = Vec::new();
+        let mut position = 0;
+        let mut marked = 0;
         for batch in &all {
             if position - marked >= MARK_BYTES {
                 marks.push((batch.header().base_offset, position));
@@ -76,9 +78,11 @@ impl CachedChunk {
     pub(super) fn copy(&self, plan: &RemotePlan) -> Chunk {
         let ReadLimits { max_bytes, up_to, at_least_one } = plan.limits;
         let marks = &self.marks[..self.marks.partition_point(|(base, _)| *base <= plan.from)];
-        let (mut start, mut length) = (marks.last().map_or(0, |(_, position)| *position), 0);
+        let mut start = marks.last().map_or(0, |(_, position)| *position);
+        let mut length = 0;
         for batch in batches(self.bytes.slice(start..)).map_while(Result::ok) {
-            let (header, size) = (batch.header(), batch.size_in_bytes());
+            let header = batch.header();
+            let size = batch.size_in_bytes();
             let is_taken = match length {
                 0 => at_least_one || size <= max_bytes,
                 _ => header.base_offset < up_to && length + size <= max_bytes,
@@ -121,7 +125,8 @@ impl Extent {
         positions: Range<u64>,
     ) -> Self {
         let first_offset_at = |position: u64| {
-            let (mut low, mut high) = (remote_segment.first, remote_segment.end);
+            let mut low = remote_segment.first;
+            let mut high = remote_segment.end;
             while low < high {
                 let middle = Offset(low.get().midpoint(high.get() - 1));
                 if index.range(middle, 1).start < position {

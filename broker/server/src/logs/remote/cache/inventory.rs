@@ -100,7 +100,8 @@ enum EvictionOutcome {
 
 impl<K, V> Default for Inventory<K, V> {
     fn default() -> Self {
-        let (items, holders) = (BTreeMap::new(), BTreeMap::new());
+        let items = BTreeMap::new();
+        let holders = BTreeMap::new();
         Self { items, holders, used: 0, queued: 0, loading: 0, steps: 0 }
     }
 }
@@ -140,7 +141,9 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         let limit = if claim == Priority::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
         if self.queued_by(tenant) < limit && !self.items.contains_key(&key) {
             self.steps += 1;
-            let (owner, stage, number) = (tenant.clone(), Stage::Queued, self.steps);
+            let owner = tenant.clone();
+            let stage = Stage::Queued;
+            let number = self.steps;
             self.link(key, Item { value, owner, bytes, stage, claim, claimed_at: now, number });
         }
     }
@@ -178,7 +181,9 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         let first_of = |holder: &TenantItems<K>| Some((holder.turn, holder.queued.first()?.2));
         for (_, key) in BTreeSet::from_iter(self.holders.values().filter_map(first_of)) {
             let Item { owner, bytes, claim, .. } = &self.items[&key];
-            let (owner, bytes, is_awaited) = (owner.clone(), *bytes, *claim == Priority::Awaited);
+            let owner = owner.clone();
+            let bytes = *bytes;
+            let is_awaited = *claim == Priority::Awaited;
             match self.make_room((&owner, bytes, is_awaited), limits, now) {
                 EvictionOutcome::Made => {}
                 EvictionOutcome::Refused => continue,

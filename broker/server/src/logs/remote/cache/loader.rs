@@ -81,7 +81,8 @@ impl Load {
             }
             Self::Whole(_) => {
                 let batches = bytes.split_to(bytes.len().min(name.remote_segment.bytes as usize));
-                let (index, extent) = (index_in(&bytes)?, Extent::whole(&name.remote_segment));
+                let index = index_in(&bytes)?;
+                let extent = Extent::whole(&name.remote_segment);
                 (
                     CachedChunk::verify(batches, (&name.remote_segment, &index), &extent)?,
                     bytes.len(),
@@ -98,7 +99,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, remote: Arc<Remote>) {
     let cache = &remote.cache;
     // After a panic, nothing would finish the loads that were in progress.
     *cache.state.lock() = State::default();
-    let (throttle, mut running) = (Throttle::default(), FuturesUnordered::new());
+    let throttle = Throttle::default();
+    let mut running = FuturesUnordered::new();
     let mut next_tick = Instant::default();
     loop {
         let now = cache.clock.instant();
@@ -127,7 +129,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, remote: Arc<Remote>) {
 
 /// Loads an item, and puts it or its failure into the cache.
 async fn complete(partitions: &Partitions, remote: &Remote, key: Key, load: Load) {
-    let (cache, name) = (&remote.cache, *load.name());
+    let cache = &remote.cache;
+    let name = *load.name();
     let decoded = match cache.get(&load).await {
         Ok(bytes) => {
             let decoded = partitions.services.platform.workers.run(move || load.decode(bytes));
@@ -159,9 +162,10 @@ impl Cache {
     }
 
     async fn get(&self, load: &Load) -> Result<Bytes, StoreError> {
-        let (name, Range { start, end }) = (load.name(), load.range());
-        let (key, end_max) =
-            (name.key(), name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name));
+        let name = load.name();
+        let Range { start, end } = load.range();
+        let key = name.key();
+        let end_max = name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name);
         let bytes = self.bucket.get(&key, start..end).await?;
         let may_be_cut =
             end > name.remote_segment.bytes && end < end_max && bytes.len() as u64 == end - start;

@@ -107,7 +107,8 @@ impl Lookup<'_> {
     /// Asks for the chunks after the one that a plan reads, as far as the window allows.
     pub(super) fn read_ahead(&mut self, plan: &RemotePlan) {
         let Window { chunk_bytes, ahead_bytes } = self.window;
-        let (mut chunks, mut bytes) = (0, 0);
+        let mut chunks = 0;
+        let mut bytes = 0;
         'remote_segments: for name in plan.names() {
             let mut at = plan.from.max(name.remote_segment.first);
             while at < name.remote_segment.end.min(plan.limits.up_to) {
@@ -199,7 +200,8 @@ impl Lookup<'_> {
     }
 
     fn request(&mut self, load: Load, claim: Priority) -> Key {
-        let (extent, bytes) = (load.extent(), load.expected_bytes());
+        let extent = load.extent();
+        let bytes = load.expected_bytes();
         let key = Key::new(load.name(), extent.as_ref().map(|it| it.offsets.start));
         let (_sender, arrival) = LoadCompletion::announce();
         let content = Content::Pending { load: Box::new(load), arrival, _sender };
@@ -271,7 +273,8 @@ mod tests {
                 limits: ReadLimits { max_bytes: 35_000, up_to: Offset(up_to), at_least_one: true },
                 wants_aborted: false,
             };
-            let (tenant, now) = (&Tenant::Principal("ada".into()), Instant::default());
+            let tenant = &Tenant::Principal("ada".into());
+            let now = Instant::default();
             loop {
                 let mut lookup = Lookup { inventory: &mut self.inventory, tenant, window, now };
                 let found = lookup.chunk(&self.name, plan.from);
@@ -292,7 +295,8 @@ mod tests {
         }
 
         fn load(&mut self) {
-            let (limits, now) = (Limits { capacity: 1 << 30, share: 1 << 30 }, Instant::default());
+            let limits = Limits { capacity: 1 << 30, share: 1 << 30 };
+            let now = Instant::default();
             while let Some((key, bytes)) = self.inventory.start_next(limits, now) {
                 let Some(Slot { content: Content::Pending { load, .. }, .. }) =
                     self.inventory.get(key)
@@ -317,7 +321,8 @@ mod tests {
         let offsets = Vec::from_iter((0..100).map(|it| 3 * it + 2));
         let mut reader = Reader::new(&offsets);
         assert_eq!(reader.read(150, 300, SMALL).expect("it is intact")[0], 152);
-        let (mut read, mut from) = (Vec::new(), 0);
+        let mut read = Vec::new();
+        let mut from = 0;
         while from < 300 {
             let window = if from < 60 { SMALL } else { LARGE };
             read.extend(reader.read(from, 300, window).expect("it is intact"));

@@ -146,8 +146,8 @@ mod tests {
 
     /// Reads ten offsets with a mebibyte, and returns the window of that read.
     fn read(streams: &mut Streams, user: &str, partition: i32, from: i64) -> Window {
-        let (tenant, of) =
-            (Tenant::Principal(user.into()), (TopicId::ZERO, PartitionIndex(partition)));
+        let tenant = Tenant::Principal(user.into());
+        let of = (TopicId::ZERO, PartitionIndex(partition));
         let pace = streams.visit(&tenant, of, Offset(from), Instant::default());
         streams.advance(&tenant, of, Offset(from)..Offset(from + 10), MIB);
         pace.window(SHARE, MIB)

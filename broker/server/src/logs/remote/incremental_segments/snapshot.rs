@@ -51,7 +51,8 @@ impl Partitions {
     /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It omits those that cannot be read or
     /// trusted. Blocks.
     pub(crate) fn snapshot_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogSnapshot> {
-        let (topics, mut snapshots) = (self.registry.topics(), Vec::new());
+        let topics = self.registry.topics();
+        let mut snapshots = Vec::new();
         for topic in topics.all().filter(|it| !it.name.is_internal() && select(&it.name)) {
             let is_backed_up = is_uploaded(&topic.name, &topic.config());
             let hosted = topic.partitions.iter().flatten();
@@ -70,7 +71,9 @@ impl Partitions {
         }
         let partition = hosted.lock_briefly().ok()?;
         // The image is read under the lock, so that it has the remote segments of all offloaded records.
-        let (image, key, offsets) = (self.image(), hosted.key(), partition.offsets());
+        let image = self.image();
+        let key = hosted.key();
+        let offsets = partition.offsets();
         let leader_epoch = current_epoch(&image, hosted, &partition)?;
         let remote = image.remote().log(key).filter(|it| !partition.diverges_from(it));
         let mut remote = remote.cloned().unwrap_or_default();
@@ -99,7 +102,8 @@ impl Partitions {
         }
         let incremental_start = remote.end().max(offsets.local_start);
         let excerpt = (incremental_start < end).then(|| partition.log().excerpt(incremental_start));
-        let (slice_sequence, coverage) = (None, Coverage::Complete);
+        let slice_sequence = None;
+        let coverage = Coverage::Complete;
         Some(LogSnapshot {
             log: LogBackup {
                 partition: key,

@@ -71,7 +71,8 @@ impl Unsent {
         max_bytes: u64,
     ) -> Option<(IncrementalSlice, Bytes)> {
         let read = self.excerpt.read(max_bytes);
-        let (first, chunk) = (self.offsets.start, self.accept(partitions, read)?);
+        let first = self.offsets.start;
+        let chunk = self.accept(partitions, read)?;
         let batches = check_chunk(partitions, &self.hosted, first, &chunk)?;
         let end = match batches.last().map(|batch| batch.header().next_offset()) {
             // No checksum covers the offsets.
@@ -83,8 +84,9 @@ impl Unsent {
             _ => self.offsets.end,
         };
         self.offsets.start = end;
-        let (partition, slice_sequence, bytes) =
-            (self.hosted.key(), self.slice_sequence, chunk.len() as u64);
+        let partition = self.hosted.key();
+        let slice_sequence = self.slice_sequence;
+        let bytes = chunk.len() as u64;
         Some((
             IncrementalSlice { partition, slice_sequence, first, end, position: 0, bytes },
             chunk,

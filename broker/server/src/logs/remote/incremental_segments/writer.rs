@@ -141,7 +141,8 @@ fn object_bytes(partitions: &Partitions) -> u64 {
 
 /// Finds the first batches, so that their sizes are known.
 async fn locate(partitions: &Arc<Partitions>, unsent: Vec<Unsent>) -> Vec<Unsent> {
-    let (mut waiting, mut located) = (by_log_dir(unsent), Vec::new());
+    let mut waiting = by_log_dir(unsent);
+    let mut located = Vec::new();
     while let Some((log_dir, group)) = take_group(&mut waiting) {
         let locate_all = move |partitions: &Partitions| {
             Vec::from_iter(group.into_iter().filter_map(|unsent| unsent.locate(partitions)))
@@ -169,13 +170,15 @@ async fn in_turn<T: Send + 'static>(
     log_dir: LogDirId,
     read: impl FnOnce(&Partitions) -> T + Send + 'static,
 ) -> Option<T> {
-    let (tenant, held) = (Tenant::Principal(TENANT.into()), Arc::clone(partitions));
+    let tenant = Tenant::Principal(TENANT.into());
+    let held = Arc::clone(partitions);
     run_cold(partitions, &tenant, log_dir, move || read(&held)).await.ok()
 }
 
 /// Reads one partition after the other, until the batches fill `headroom`. Blocks.
 fn read_chunk(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut headroom: u64) -> Chunk {
-    let (mut slices, mut chunks) = (Vec::new(), Vec::new());
+    let mut slices = Vec::new();
+    let mut chunks = Vec::new();
     while headroom > 0 {
         let Some(mut unsent) = rest.pop_front() else { break };
         let Some((slice, batches)) = unsent.read(partitions, headroom) else { continue };

@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn pauses_double_once_for_all_workers_up_to_half_a_minute() {
-        let (backoff, mut now) = (Backoff::default(), Instant::now());
+        let backoff = Backoff::default();
+        let mut now = Instant::now();
         let pauses = [(); 10].map(|()| {
             (0..16).for_each(|_| backoff.fail(now, 0));
             let began = std::mem::replace(&mut now, backoff.end().expect("it has failed"));

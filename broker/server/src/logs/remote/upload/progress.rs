@@ -242,7 +242,9 @@ impl Partitions {
         let notes = hosted.upload.with(|notes| *notes);
         let first_seen = notes.first_seen.filter(|it| it.epoch == epoch);
         let log = partition.log();
-        let (size, first, last) = (log.size_bytes(), log.prefix(from), log.prefix(up_to));
+        let size = log.size_bytes();
+        let first = log.prefix(from);
+        let last = log.prefix(up_to);
         // Earlier leaders have seen these records too. Their timestamps count only here, because a producer chooses them.
         let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
         drop(partition);

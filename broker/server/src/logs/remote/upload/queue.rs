@@ -61,7 +61,8 @@ impl Queue {
 impl Claim<'_> {
     /// Puts the partition behind all others.
     pub(super) fn requeue(self) {
-        let (queue, key) = (self.queue, self.key);
+        let queue = self.queue;
+        let key = self.key;
         drop(self);
         queue.push(key);
     }

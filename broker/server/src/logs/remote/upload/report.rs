@@ -27,7 +27,8 @@ impl Partitions {
         let mut described = Vec::new();
         for topic in wanted {
             if !topic.name.is_internal() && may_describe(topic.name.as_str()) {
-                let (config, hosted) = (topic.config(), topic.partitions.iter().flatten());
+                let config = topic.config();
+                let hosted = topic.partitions.iter().flatten();
                 described.extend(hosted.filter_map(|it| self.uploads_of(it, &config)));
             }
         }
@@ -50,7 +51,8 @@ impl Partitions {
     ) -> Option<PartitionUploads> {
         let partition = self.observe(hosted).filter(|it| it.leader().is_ok())?;
         let is_backed_up = self.backs_up(hosted, config);
-        let (local_bytes, lag_bytes) = (partition.log().size_bytes(), hosted.upload_lag_bytes());
+        let local_bytes = partition.log().size_bytes();
+        let lag_bytes = hosted.upload_lag_bytes();
         let tier = partition.tier().filter(|tier| !tier.log().epoch_ranges.is_empty());
         let remote_bytes = match tier {
             None => Some(0),

@@ -51,7 +51,8 @@ fn pairs<'a, K: Ord, V>(
 impl Planner<'_> {
     /// Returns the steps, in the order in which they must be taken.
     pub(super) fn steps(&self) -> Vec<Step> {
-        let (wanted, current) = (self.wanted, self.current);
+        let wanted = self.wanted;
+        let current = self.current;
         let brokers =
             self.changes(wanted.brokers.as_ref(), current.brokers.as_ref(), |scope, edits| {
                 Step::Configure(Resource::Broker(*scope), edits)
@@ -180,7 +181,8 @@ impl Planner<'_> {
             let deleted: Vec<ScramHash> = ScramHash::ALL.into_iter().filter(is_deleted).collect();
             if !hashes.is_empty() {
                 let list = if self.caller.is(name) { &mut steps.own } else { &mut steps.passwords };
-                let (user, is_new) = (name.clone(), held.is_empty());
+                let user = name.clone();
+                let is_new = held.is_empty();
                 list.push(Step::SetPassword { user, hashes, password, is_new });
             }
             if !deleted.is_empty() {
@@ -268,7 +270,8 @@ fn batches<T: Clone>(items: &[T], step: fn(Vec<T>) -> Step) -> impl Iterator<Ite
 
 /// Returns whether two values mean the same. Kafka reports a value in its own notation: `1.0` for `1`, `a,b` for `a, b`.
 fn is_same(a: &str, b: &str) -> bool {
-    let (a, b) = (a.trim(), b.trim());
+    let a = a.trim();
+    let b = b.trim();
     if let (Ok(a), Ok(b)) = (a.parse::<i64>(), b.parse::<i64>()) {
         return a == b;
     }

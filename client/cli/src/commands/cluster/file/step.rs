@@ -110,8 +110,10 @@ pub(super) fn remote_losses(steps: &[Step]) -> impl Iterator<Item = &str> {
 
 /// Describes an ACL without its principal: `allow Read on topic orders`.
 pub(super) fn describe_acl(acl: &Acl) -> String {
-    let (permission, operation) = (spelled(acl.permission.name()), operation_name(acl.operation));
-    let (kind, name) = (spelled(acl.resource.name()), &acl.name);
+    let permission = spelled(acl.permission.name());
+    let operation = operation_name(acl.operation);
+    let kind = spelled(acl.resource.name());
+    let name = &acl.name;
     let resource = match (acl.resource, acl.pattern) {
         (ResourceType::Cluster, _) => "the cluster".into(),
         (_, PatternType::Literal) => format!("{kind} {name}"),
@@ -197,8 +199,8 @@ impl Edit {
         let is = |value: Option<&str>, word: &str| {
             value.is_some_and(|it| it.trim().eq_ignore_ascii_case(word))
         };
-        let (before, after) =
-            (self.before.as_ref().and_then(Option::as_deref), self.after.as_deref());
+        let before = self.before.as_ref().and_then(Option::as_deref);
+        let after = self.after.as_deref();
         match self.key.as_str() {
             TIERING => is(before, "true") && !is(after, "true"),
             BACKUP => is(after, "false"),

@@ -65,7 +65,8 @@ impl Plan {
         }
         let (whole_disk, _) = totals.disk_for(totals.stored);
         let disk = tail.map_or(whole_disk, |tail| self.tail_disk(sheet, totals, tail));
-        let (write, seconds) = (totals.write, self.retention.0.as_secs_f64());
+        let write = totals.write;
+        let seconds = self.retention.0.as_secs_f64();
         let remote = sheet.step(
             "stored_remotely",
             Unit::Bytes.of(write.value * (seconds + KEPT_SECONDS)),

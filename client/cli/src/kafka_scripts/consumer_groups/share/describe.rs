@@ -65,7 +65,8 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
 
 async fn offsets(call: &Call<'_>, group: &str) -> Result<Vec<Vec<String>>, Stop> {
     let rows = call.client.admin.share_offsets(group).await?.into_iter().map(|(of, it)| {
-        let (topic, partition) = (of.topic.to_string(), of.partition.to_string());
+        let topic = of.topic.to_string();
+        let partition = of.partition.to_string();
         vec![
             group.into(),
             topic,

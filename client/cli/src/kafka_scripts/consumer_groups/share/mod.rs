@@ -91,10 +91,8 @@ async fn alter(call: &Call<'_>, group: &str, plan: &Plan) -> Result<(), JavaExce
     };
     let failed = hash_order(failed, |(of, _)| partition_hash(of));
     let Some((_, error)) = failed.first() else { return Ok(()) };
-    let (exception, names) = (
-        JavaException::from(error.clone()),
-        Vec::from_iter(failed.iter().map(|(of, _)| of.to_string())),
-    );
+    let exception = JavaException::from(error.clone());
+    let names = Vec::from_iter(failed.iter().map(|(of, _)| of.to_string()));
     let message = format!(
         "{} Failed altering group offsets for the following partitions: [{}]",
         exception.message(),
@@ -108,10 +106,8 @@ async fn delete_offsets(call: &Call<'_>, output: &mut Output) -> Result<(), Stop
         GroupAuthorizationFailed, GroupIdNotFound, InvalidGroupId, NonEmptyGroup,
         TopicAuthorizationFailed, UnknownTopicOrPartition,
     };
-    let (group, topics) = (
-        call.parsed.value(GROUP)?.unwrap_or_default(),
-        BTreeSet::from_iter(call.parsed.values(TOPIC)?),
-    );
+    let group = call.parsed.value(GROUP)?.unwrap_or_default();
+    let topics = BTreeSet::from_iter(call.parsed.values(TOPIC)?);
     call.client.reach("deleteShareGroupOffsets(api=FIND_COORDINATOR)", output).await?;
     let deleted = call
         .client

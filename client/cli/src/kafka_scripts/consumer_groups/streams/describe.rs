@@ -45,7 +45,8 @@ const VERBOSE_ONLY: &[&str] = &[
 
 /// Prints the requested information about each group.
 pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
-    let (names, is_verbose) = (call.groups(output).await?, call.parsed.has(VERBOSE));
+    let names = call.groups(output).await?;
+    let is_verbose = call.parsed.has(VERBOSE);
     let offset_columns = [
         ("GROUP", AtLeast(15)),
         ("TOPIC", AtLeast(15)),
@@ -88,10 +89,8 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
 async fn offsets(call: &Call<'_>, group: &GroupDescription) -> Result<Vec<Vec<String>>, Stop> {
     let partitions =
         Vec::from_iter(group.members.iter().flat_map(|member| member.assignment.iter().cloned()));
-    let (starts, ends) = (
-        call.offsets_at(&partitions, OffsetAt::Start).await?,
-        call.offsets_at(&partitions, OffsetAt::End).await?,
-    );
+    let starts = call.offsets_at(&partitions, OffsetAt::Start).await?;
+    let ends = call.offsets_at(&partitions, OffsetAt::End).await?;
     let committed = call.committed(&group.group).await?;
     let rows = hash_order(Vec::from_iter(ends), |(of, _)| partition_hash(of)).into_iter().map(
         |(of, end)| {
@@ -157,7 +156,8 @@ fn tasks(prefix: &str, all: &Assignment) -> String {
 
 fn state(call: &Call<'_>, group: &GroupDescription) -> Vec<String> {
     let coordinator = format!("{} ({})", call.coordinator_address(group), group.coordinator);
-    let ((epoch, target), count) = (group.epochs.unzip(), group.members.len().to_string());
+    let (epoch, target) = group.epochs.unzip();
+    let count = group.members.len().to_string();
     vec![
         group.group.clone(),
         coordinator,

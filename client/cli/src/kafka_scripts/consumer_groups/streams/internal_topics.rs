@@ -85,7 +85,8 @@ async fn delete(call: &Call<'_>, topics: &[String]) -> Result<(), JavaException>
 /// Returns the internal topics that are no sources, and that are named as Kafka Streams names them. Any client can claim in its topology
 /// that a topic is internal.
 fn own_topics(group: &GroupDescription, output: &mut Output) -> Vec<String> {
-    let ([sources, internal], id) = (group.topology(), &group.group);
+    let [sources, internal] = group.topology();
+    let id = &group.group;
     let (own, foreign): (Vec<&str>, Vec<&str>) =
         internal.difference(&sources).partition(|topic| is_named_internal(topic, id));
     for topic in foreign {

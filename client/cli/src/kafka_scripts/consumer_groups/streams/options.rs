@@ -97,10 +97,8 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
         "This tool helps to list, describe, delete and manage the offsets of streams groups.",
     )?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
-    let (has_groups, has_topics) = (
-        parsed.count(&[GROUP, ALL_GROUPS]) > 0,
-        parsed.count(&[INPUT_TOPIC, ALL_INPUT_TOPICS]) > 0,
-    );
+    let has_groups = parsed.count(&[GROUP, ALL_GROUPS]) > 0;
+    let has_topics = parsed.count(&[INPUT_TOPIC, ALL_INPUT_TOPICS]) > 0;
     if parsed.has(DESCRIBE) {
         check_parts(&parsed, &[MEMBERS, OFFSETS, STATE, TOPOLOGY])?;
     }
