@@ -45,9 +45,10 @@ impl Payloads {
         let pieces = text.strip_suffix(delimiter).unwrap_or(&text).split(delimiter);
         let pieces: Vec<Bytes> =
             pieces.map(|piece| Bytes::copy_from_slice(piece.as_bytes())).collect();
-        match text.is_empty() {
-            true => Err(io::ErrorKind::UnexpectedEof.into()),
-            false => Ok(Self::of(Kind::Given(pieces))),
+        if text.is_empty() {
+            Err(io::ErrorKind::UnexpectedEof.into())
+        } else {
+            Ok(Self::of(Kind::Given(pieces)))
         }
     }
 

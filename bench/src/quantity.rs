@@ -37,9 +37,10 @@ impl FromStr for Bytes {
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || format!("invalid size {text:?}; examples: 100, 64KiB, 1MB");
         let bytes = scaled(text.trim_end_matches('B')).ok_or_else(wrong)?;
-        match bytes <= (1u64 << 30) as f64 {
-            true => Ok(Self(bytes as usize)),
-            false => Err(format!("{text} exceeds the maximum record size of 1 GiB")),
+        if bytes <= (1u64 << 30) as f64 {
+            Ok(Self(bytes as usize))
+        } else {
+            Err(format!("{text} exceeds the maximum record size of 1 GiB"))
         }
     }
 }

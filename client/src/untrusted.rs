@@ -29,9 +29,10 @@ fn is_control(c: char) -> bool {
 fn escape(text: &str, is_unsafe: fn(char) -> bool) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
-        match is_unsafe(c) {
-            true => escaped += &format!("\\u{:04x}", u32::from(c)),
-            false => escaped.push(c),
+        if is_unsafe(c) {
+            escaped += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            escaped.push(c)
         }
     }
     escaped
@@ -45,22 +46,22 @@ pub fn is_plain_word(word: &str) -> bool {
 
 /// Returns the text as one word for sh, bash, zsh and fish, in quotes if it needs them.
 pub fn shell_word(text: &str) -> String {
-    match is_plain_word(text) {
-        true => text.to_owned(),
+    if is_plain_word(text) {
+        text.to_owned()
+    } else {
         // Backslashes stand outside the quotes, because fish interprets them inside.
-        false => {
-            let quoted = |part: &str| format!("'{}'", part.replace('\'', r"'\''"));
-            Vec::from_iter(printable(text).split('\\').map(quoted)).join(r"\\")
-        }
+        let quoted = |part: &str| format!("'{}'", part.replace('\'', r"'\''"));
+        Vec::from_iter(printable(text).split('\\').map(quoted)).join(r"\\")
     }
 }
 
 /// Returns a command line for a user to copy, whose `name` is read neither by the shell nor as an option.
 pub fn command_line(command: &str, name: &str, options: &str) -> String {
     let word = shell_word(name);
-    let words = match name.starts_with('-') {
-        true => [command, options, "--", &word],
-        false => [command, &word, options, ""],
+    let words = if name.starts_with('-') {
+        [command, options, "--", &word]
+    } else {
+        [command, &word, options, ""]
     };
     Vec::from_iter(words.into_iter().filter(|word| !word.is_empty())).join(" ")
 }

@@ -61,9 +61,10 @@ pub fn is_sync_awaited(partition: &PartitionData) -> bool {
 
 /// Adds the offset up to which all replicas that may be elected leader have synced, if it is below the high watermark.
 pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionData {
-    match synced.get() < partition.high_watermark {
-        true => partition.with_unknown_tagged_field(tags::ALL_SYNCED, field(synced)),
-        false => partition,
+    if synced.get() < partition.high_watermark {
+        partition.with_unknown_tagged_field(tags::ALL_SYNCED, field(synced))
+    } else {
+        partition
     }
 }
 

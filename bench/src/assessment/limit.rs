@@ -115,9 +115,10 @@ impl Limit {
         let elsewhere = "Run the tester on a machine of its own, with more processors.";
         if is_full && !is_ours_full && load.others > ours {
             let evidence = format!("they kept {:.1} processors busy", load.others);
-            let advice = match load.brokers.is_empty() {
-                true => "Stop them, or run the tester elsewhere if they are the brokers.",
-                false => "Stop them, and test again.",
+            let advice = if load.brokers.is_empty() {
+                "Stop them, or run the tester elsewhere if they are the brokers."
+            } else {
+                "Stop them, and test again."
             };
             Some(Self::new(Cause::OtherPrograms, &evidence, advice))
         } else if is_full && brokers >= load.tester {

@@ -175,9 +175,10 @@ impl<'a> RunMonitor<'a> {
 
     /// Returns how many of the records that this run wrote are unread. In a read-only run, all unread records on the broker count.
     fn left_to_read(&self) -> Option<u64> {
-        match self.only_reads() {
-            true => Some(self.reader_pool.lag()),
-            false => self.lag().map(|lag| lag.records),
+        if self.only_reads() {
+            Some(self.reader_pool.lag())
+        } else {
+            self.lag().map(|lag| lag.records)
         }
     }
 
@@ -230,13 +231,12 @@ impl<'a> RunMonitor<'a> {
     /// Stops the readers when they have read enough, or waited long enough.
     fn decide_for_readers(&mut self, now: Duration, lag: Lag) {
         let Some(reading) = &self.plan.reading else { return };
-        let is_enough = match self.only_reads() {
-            true => {
-                let is_counted = reading.count.is_some_and(|count| self.read.records >= count);
-                let is_late = self.plan.end().is_some_and(|end| now >= end);
-                self.is_interrupted || is_counted || is_late
-            }
-            false => lag.records == 0,
+        let is_enough = if self.only_reads() {
+            let is_counted = reading.count.is_some_and(|count| self.read.records >= count);
+            let is_late = self.plan.end().is_some_and(|end| now >= end);
+            self.is_interrupted || is_counted || is_late
+        } else {
+            lag.records == 0
         };
         let is_silent = now.saturating_sub(self.silent_since) >= reading.idle_timeout;
         if is_enough || is_silent {

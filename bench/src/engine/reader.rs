@@ -76,10 +76,7 @@ pub(super) fn lanes(
     control: &Arc<RunControl>,
 ) -> (Vec<ReadingLane>, Verifiers) {
     let only_this_run = reading.is_verified && plan.writing.is_some();
-    let verifier = || match only_this_run {
-        true => Verifier::of_run(plan.run),
-        false => Verifier::default(),
-    };
+    let verifier = || if only_this_run { Verifier::of_run(plan.run) } else { Verifier::default() };
     let mut slots = Vec::new();
     let mut verifiers = Verifiers::new();
     for subscription in &reading.subscriptions {
@@ -205,10 +202,7 @@ impl ReadingLane {
         }
         *is_paused = wanted;
         for partition in consumer.assignment() {
-            match wanted {
-                true => consumer.pause(&partition),
-                false => consumer.resume(&partition),
-            }
+            if wanted { consumer.pause(&partition) } else { consumer.resume(&partition) }
         }
     }
 

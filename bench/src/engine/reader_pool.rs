@@ -46,10 +46,11 @@ impl ReaderPool {
                 .iter()
                 .for_each(|(producer_key, numbers)| verifier.wrote(*producer_key, numbers));
             let mut seen = verifier.verdict();
-            match is_whole || plan.writing.is_some() {
-                true => gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len())),
+            if is_whole || plan.writing.is_some() {
+                gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len()))
+            } else {
                 // The missing records may be in the part that was not read.
-                false => seen.lost = None,
+                seen.lost = None;
             }
             verdict = Some(verdict.map_or(seen, |others: IntegrityReport| others.and(seen)));
         }

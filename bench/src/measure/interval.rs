@@ -113,8 +113,5 @@ impl Total {
 }
 
 fn per_second(count: u64, took: Duration) -> f64 {
-    match took.is_zero() {
-        true => 0.0,
-        false => count as f64 / took.as_secs_f64(),
-    }
+    if took.is_zero() { 0.0 } else { count as f64 / took.as_secs_f64() }
 }

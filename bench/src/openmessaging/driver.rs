@@ -38,10 +38,10 @@ impl Driver {
     /// If the text is not a driver file, or is not for Kafka.
     pub fn read(text: &str) -> Result<(Self, Vec<String>), InvalidFile> {
         let (driver, unknown_keys): (Self, _) = parse(text, KNOWN, &[])?;
-        match driver.driver_class.is_empty() || driver.driver_class.to_lowercase().contains("kafka")
-        {
-            true => Ok((driver, unknown_keys)),
-            false => Err(InvalidFile(format!("{} is not a driver for Kafka", driver.driver_class))),
+        if driver.driver_class.is_empty() || driver.driver_class.to_lowercase().contains("kafka") {
+            Ok((driver, unknown_keys))
+        } else {
+            Err(InvalidFile(format!("{} is not a driver for Kafka", driver.driver_class)))
         }
     }
 

@@ -160,9 +160,10 @@ impl OmbWorkload {
             return wrong("randomBytesRatio must be between 0 and 1");
         }
         let minutes = [self.test_duration_minutes, self.warmup_duration_minutes];
-        match minutes.iter().all(|minutes| (0.0..1e6).contains(minutes)) {
-            true => Ok(()),
-            false => wrong("durations must be 0 minutes or more"),
+        if minutes.iter().all(|minutes| (0.0..1e6).contains(minutes)) {
+            Ok(())
+        } else {
+            wrong("durations must be 0 minutes or more")
         }
     }
 
@@ -182,9 +183,10 @@ impl OmbWorkload {
 
     /// Returns the duration of the measurement.
     pub fn duration(&self) -> Duration {
-        match self.phases.is_empty() {
-            true => Duration::from_secs_f64(self.test_duration_minutes * 60.0),
-            false => self.phases().iter().map(|phase| phase.stretch.lasts).sum(),
+        if self.phases.is_empty() {
+            Duration::from_secs_f64(self.test_duration_minutes * 60.0)
+        } else {
+            self.phases().iter().map(|phase| phase.stretch.lasts).sum()
         }
     }
 

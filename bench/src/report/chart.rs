@@ -51,9 +51,10 @@ impl Chart {
         let megabytes =
             named(&[("written", "publishThroughputMB"), ("read", "consumeThroughputMB")]);
         let cpu = named(&[("this client", "clientCpuPercent"), ("brokers", "brokerCpuPercent")]);
-        let response = match result.series("responseLatencyMax").is_empty() {
-            true => "publishLatency",
-            false => "responseLatency",
+        let response = if result.series("responseLatencyMax").is_empty() {
+            "publishLatency"
+        } else {
+            "responseLatency"
         };
         let over_time = [
             ("Records per second", "records/s", rates),

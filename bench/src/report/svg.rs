@@ -34,9 +34,10 @@ pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let x = |number| LEFT + x_axis.place(number) * (WIDTH - LEFT - RIGHT);
     let y = |number| HEIGHT - BOTTOM - up.place(number) * (HEIGHT - TOP - BOTTOM);
     let mut out = String::new();
-    let (namespace, style) = match is_standalone {
-        true => (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>")),
-        false => ("", String::new()),
+    let (namespace, style) = if is_standalone {
+        (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>"))
+    } else {
+        ("", String::new())
     };
     let title = escaped(&chart.title);
     let unit = chart.unit;

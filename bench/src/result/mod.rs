@@ -62,10 +62,7 @@ const KINDS: [Kind; 5] = [
 
 /// Returns the service times. In a closed loop, they equal the response times, so only the response times are stored.
 fn service(run: &Outcome) -> &Latencies {
-    match run.is_open {
-        true => &run.total.stats.service,
-        false => &run.total.stats.response,
-    }
+    if run.is_open { &run.total.stats.service } else { &run.total.stats.response }
 }
 
 /// The description of a run, for the beginning of its result.

@@ -25,9 +25,10 @@ impl StoredResult {
         let wrong = |cause: String| format!("{}: {cause}", path.display());
         let text = fs::read(path).map_err(|error| wrong(error.to_string()))?;
         let all: Value = serde_json::from_slice(&text).map_err(|error| wrong(error.to_string()))?;
-        match all.get("publishRate").is_some_and(Value::is_array) {
-            true => Ok(Self { all }),
-            false => Err(wrong("it has no publishRate, so it is not a benchmark result".into())),
+        if all.get("publishRate").is_some_and(Value::is_array) {
+            Ok(Self { all })
+        } else {
+            Err(wrong("it has no publishRate, so it is not a benchmark result".into()))
         }
     }
 

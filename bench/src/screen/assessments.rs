@@ -142,9 +142,10 @@ impl Screen<'_> {
         let mut notes = Vec::new();
         for assessment in self.assessments {
             for note in &assessment.notes {
-                let note = match self.assessments.iter().all(|it| it.notes.contains(note)) {
-                    true => note.clone(),
-                    false => format!("{}: {note}", assessment.cluster),
+                let note = if self.assessments.iter().all(|it| it.notes.contains(note)) {
+                    note.clone()
+                } else {
+                    format!("{}: {note}", assessment.cluster)
                 };
                 if !notes.contains(&note) {
                     notes.push(note);

@@ -26,16 +26,18 @@ pub(crate) struct Progress {
 impl Progress {
     pub(crate) fn new(cluster: &str) -> Self {
         let bar = if shows_progress() { ProgressBar::new(LENGTH) } else { ProgressBar::hidden() };
-        let template = match is_colored() {
-            true => "{prefix:.bold}  {bar:30.green/dim} {percent:>3}%  {elapsed:.dim}\n\n{msg}",
-            false => "{prefix}  {bar:30} {percent:>3}%  {elapsed}\n\n{msg}",
+        let template = if is_colored() {
+            "{prefix:.bold}  {bar:30.green/dim} {percent:>3}%  {elapsed:.dim}\n\n{msg}"
+        } else {
+            "{prefix}  {bar:30} {percent:>3}%  {elapsed}\n\n{msg}"
         };
         let style = ProgressStyle::with_template(template).expect("a template");
         bar.set_style(style.progress_chars("━╸─"));
         bar.set_prefix(printable_lines(format_args!("Testing {cluster}")));
-        match bar.is_hidden() {
-            true => note(format_args!("testing {cluster}")),
-            false => bar.enable_steady_tick(Duration::from_millis(500)),
+        if bar.is_hidden() {
+            note(format_args!("testing {cluster}"))
+        } else {
+            bar.enable_steady_tick(Duration::from_millis(500))
         }
         Self { bar, lines: String::new(), part: 0.0..0.0 }
     }

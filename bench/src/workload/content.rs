@@ -50,9 +50,10 @@ impl Content {
         let all = Bytes::from(std::fs::read(path)?);
         let lines = all.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         let lines: Vec<Bytes> = lines.map(|line| all.slice_ref(line)).collect();
-        match lines.is_empty() {
-            true => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it contains no lines")),
-            false => Ok(Self::Given(lines)),
+        if lines.is_empty() {
+            Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it contains no lines"))
+        } else {
+            Ok(Self::Given(lines))
         }
     }
 

@@ -86,9 +86,10 @@ impl InitialControllers {
             Ok((voter(address).map_err(|_| refusal(member))?, id))
         };
         let these: Vec<_> = members(text).map(controller).collect::<Result<_, String>>()?;
-        match these.is_empty() {
-            true => Err("the list of controllers is empty".into()),
-            false => Ok(Self::These(these)),
+        if these.is_empty() {
+            Err("the list of controllers is empty".into())
+        } else {
+            Ok(Self::These(these))
         }
     }
 }

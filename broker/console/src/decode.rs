@@ -144,9 +144,10 @@ impl Decoder {
             None => (key, value, remark),
         };
         let column = |name: &String| {
-            let texts = match Instant::now() > deadline {
-                true => Vec::new(),
-                false => filter::texts(name, plain, ELEMENTS_MAX),
+            let texts = if Instant::now() > deadline {
+                Vec::new()
+            } else {
+                filter::texts(name, plain, ELEMENTS_MAX)
             };
             let text = cut(&texts.join(", "), self.chars_max / 4);
             Cell {

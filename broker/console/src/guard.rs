@@ -175,9 +175,10 @@ pub(crate) async fn require_login(
     let Some(broker) = console.broker() else {
         // A broker that is starting has no users to check, and no data to show. It may finish starting before the handler runs, though.
         let response = next.run(request).await;
-        return match console.broker().is_some_and(|broker| broker.authorizer().is_some()) {
-            true => ask_for_login(),
-            false => response,
+        return if console.broker().is_some_and(|broker| broker.authorizer().is_some()) {
+            ask_for_login()
+        } else {
+            response
         };
     };
     let mut principal = ANONYMOUS.to_owned();

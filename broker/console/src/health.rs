@@ -56,15 +56,17 @@ impl Health {
 
 /// Returns the results of the checks as text, or as JSON if the query asks for `verbose`.
 fn respond(checks: Vec<Check>, query: Option<&str>) -> Response {
-    let (code, status) = match checks.iter().all(|check| check.ok) {
-        true => (StatusCode::OK, "ok"),
-        false => (StatusCode::SERVICE_UNAVAILABLE, "not ok"),
+    let (code, status) = if checks.iter().all(|check| check.ok) {
+        (StatusCode::OK, "ok")
+    } else {
+        (StatusCode::SERVICE_UNAVAILABLE, "not ok")
     };
     let health = Health { status, checks };
     let no_store = [(header::CACHE_CONTROL, "no-store")];
-    match query.unwrap_or_default().split('&').any(|key| key.starts_with("verbose")) {
-        true => (code, no_store, Json(health)).into_response(),
-        false => (code, no_store, health.text()).into_response(),
+    if query.unwrap_or_default().split('&').any(|key| key.starts_with("verbose")) {
+        (code, no_store, Json(health)).into_response()
+    } else {
+        (code, no_store, health.text()).into_response()
     }
 }
 
@@ -131,9 +133,10 @@ fn log_dirs(broker: &Broker) -> Check {
     let failed = broker.partitions().dirs().iter().filter(|dir| dir.has_failed());
     let failed: Vec<String> = failed.map(|dir| dir.path().display().to_string()).collect();
     let ok = failed.len() < broker.partitions().dirs().iter().len();
-    let detail = match failed.is_empty() {
-        true => "no log dir has failed".to_owned(),
-        false => format!("failed and offline until a restart: {}", failed.join(", ")),
+    let detail = if failed.is_empty() {
+        "no log dir has failed".to_owned()
+    } else {
+        format!("failed and offline until a restart: {}", failed.join(", "))
     };
     Check { is_notable: !failed.is_empty(), ..Check::new("log-dirs", ok, detail) }
 }

@@ -115,9 +115,10 @@ async fn query_broker<T: DeserializeOwned>(
 ) -> PeerResponse<T> {
     let question = encode(question).unwrap_or_default();
     let answer = async {
-        match id == broker.node_id() {
-            true => Ok(Arc::clone(broker).report(question).await),
-            false => Box::pin(broker.fetch_report("console", id, question)).await,
+        if id == broker.node_id() {
+            Ok(Arc::clone(broker).report(question).await)
+        } else {
+            Box::pin(broker.fetch_report("console", id, question)).await
         }
     };
     let Ok(answer) = timeout(wait, answer).await else { return PeerResponse::Silence };

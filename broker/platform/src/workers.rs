@@ -61,10 +61,7 @@ impl Workers {
 
     /// Runs an operation on the current thread. If `is_long` is true, this thread's other tasks move to another thread.
     pub fn block_in_place_if<T>(&self, is_long: bool, work: impl FnOnce() -> T) -> T {
-        match is_long && !self.are_simulated() {
-            true => tokio::task::block_in_place(work),
-            false => work(),
-        }
+        if is_long && !self.are_simulated() { tokio::task::block_in_place(work) } else { work() }
     }
 
     /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all tasks of that runtime have ended.

@@ -106,11 +106,12 @@ fn choose_creator(
 }
 
 fn wait_for(missing: &str, options: &JoinOptions) -> DiscoveryStep {
-    DiscoveryStep::Wait(match options.may_bootstrap {
-        true => format!("waiting for all controllers to create a new cluster; missing: {missing}"),
-        false => format!(
+    DiscoveryStep::Wait(if options.may_bootstrap {
+        format!("waiting for all controllers to create a new cluster; missing: {missing}")
+    } else {
+        format!(
             "waiting for a controller to let this node join; missing: {missing}. If a controller closes the connection, its log says why"
-        ),
+        )
     })
 }
 

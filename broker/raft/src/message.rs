@@ -343,9 +343,10 @@ fn begin<'a>(bytes: &'a [u8], what: &'static str) -> Result<Reader<'a>, CodecErr
 }
 
 fn end(input: &Reader<'_>) -> Result<(), CodecError> {
-    match input.is_empty() {
-        true => Ok(()),
-        false => Err(CodecError::Invalid("trailing bytes after a controller message")),
+    if input.is_empty() {
+        Ok(())
+    } else {
+        Err(CodecError::Invalid("trailing bytes after a controller message"))
     }
 }
 

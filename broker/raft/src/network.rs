@@ -148,9 +148,10 @@ impl Peer {
         // The member may have moved since the last message.
         let endpoints = addresses.of(self.to);
         let message = message.encode(Some(self.to), *node);
-        let call = match endpoints.is_empty() {
-            true => mailboxes.send(self.to, message).boxed(),
-            false => transport.call(&endpoints, lane, message),
+        let call = if endpoints.is_empty() {
+            mailboxes.send(self.to, message).boxed()
+        } else {
+            transport.call(&endpoints, lane, message)
         };
         let answer = match timeout(wait, call).await {
             Ok(Ok(bytes)) => Response::decode(&bytes).map_err(|error| error.to_string()),

@@ -152,15 +152,14 @@ fn replica(
 ) -> ReplicaInfo {
     let matched = || metrics.replication.as_ref()?.get(&id).map(|last| last.map(|last| last.index));
     let leader_end = end(metrics.last_log_index);
-    let log_end_offset = match id == metrics.id {
-        true => leader_end,
-        false => matched().map_or(Offset(-1), end),
-    };
+    let log_end_offset =
+        if id == metrics.id { leader_end } else { matched().map_or(Offset(-1), end) };
     let heard = || metrics.heartbeat.as_ref()?.get(&id).copied().flatten();
     let last_heard = heard().map(SerdeInstant::into_inner);
-    let last_caught_up = match log_end_offset == leader_end {
-        true => last_heard,
-        false => last_heard.and(before.and_then(|before| before.last_caught_up)),
+    let last_caught_up = if log_end_offset == leader_end {
+        last_heard
+    } else {
+        last_heard.and(before.and_then(|before| before.last_caught_up))
     };
     ReplicaInfo {
         id: node,

@@ -98,11 +98,10 @@ impl Alerts {
 
 /// Accepts a URL to which an alert can append its anchor. Prometheus would read braces as a template.
 fn page_url(text: &str) -> Result<String, &'static str> {
-    match text.contains("://") && !text.contains(['#', ' ', '{']) {
-        true => Ok(text.to_owned()),
-        false => {
-            Err("expected a URL without an anchor, such as https://kafka.example.org:9644/runbooks")
-        }
+    if text.contains("://") && !text.contains(['#', ' ', '{']) {
+        Ok(text.to_owned())
+    } else {
+        Err("expected a URL without an anchor, such as https://kafka.example.org:9644/runbooks")
     }
 }
 

@@ -58,9 +58,10 @@ impl ImportUsers {
     async fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let image = read(&self.from)?.image;
         if image.users().is_empty() {
-            let advice = match self.from.is_dir() {
-                true => "if Kafka has no SCRAM users, skip this step",
-                false => "use the whole directory: a snapshot lacks the most recent changes",
+            let advice = if self.from.is_dir() {
+                "if Kafka has no SCRAM users, skip this step"
+            } else {
+                "use the whole directory: a snapshot lacks the most recent changes"
             };
             let what = format!("{} has no SCRAM users", self.from.display());
             return Err(Failure::missing(what).advise(advice));

@@ -17,9 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 pub(crate) fn own_client(config: &BrokerConfig) -> Result<Cluster, TlsError> {
     let cluster = &config.cluster;
     let is_broker = config.node.process_roles.broker;
-    let listener = cluster.listeners.iter().find(|listener| match is_broker {
-        true => listener.name == cluster.inter_broker,
-        false => listener.for_controllers,
+    let listener = cluster.listeners.iter().find(|listener| {
+        if is_broker { listener.name == cluster.inter_broker } else { listener.for_controllers }
     });
     let voter = cluster.voters.iter().find(|voter| !is_broker && voter.id == cluster.node_id);
     let listener = listener.map(|listener| listener.advertised.as_ref().unwrap_or(&listener.bind));

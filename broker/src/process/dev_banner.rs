@@ -54,11 +54,10 @@ impl Banner<'_> {
         for (id, (address, pid)) in (1..).zip(&self.members) {
             writeln!(f, "broker {id} {address}  process {pid}")?;
         }
-        match self.options.no_auto_create {
-            false => {
-                writeln!(f, "Topics are created on first use (--no-auto-create disables this).")
-            }
-            true => writeln!(f, "Unknown topics are refused (--no-auto-create)."),
+        if self.options.no_auto_create {
+            writeln!(f, "Unknown topics are refused (--no-auto-create).")
+        } else {
+            writeln!(f, "Topics are created on first use (--no-auto-create disables this).")
         }
     }
 

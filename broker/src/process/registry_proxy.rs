@@ -32,9 +32,10 @@ enum NotReady {
 
 impl From<Error> for NotReady {
     fn from(error: Error) -> Self {
-        match error.code() == Some(ErrorCode::UnsupportedVersion) || error.kind() == Kind::Denied {
-            true => Self::Permanent(error.to_string()),
-            false => Self::Temporary(error.to_string()),
+        if error.code() == Some(ErrorCode::UnsupportedVersion) || error.kind() == Kind::Denied {
+            Self::Permanent(error.to_string())
+        } else {
+            Self::Temporary(error.to_string())
         }
     }
 }

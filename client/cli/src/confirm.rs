@@ -46,10 +46,7 @@ impl ConfirmArgs {
                 .because(format!("confirmation requires a terminal: {what}"))
                 .advise("use --yes to proceed, or --dry-run to see what would happen"));
         }
-        match confirmed(what)? {
-            true => Ok(()),
-            false => Err(unchanged.advise("answer y, or use --yes")),
-        }
+        if confirmed(what)? { Ok(()) } else { Err(unchanged.advise("answer y, or use --yes")) }
     }
 }
 

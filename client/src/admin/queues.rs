@@ -102,9 +102,10 @@ impl Queues {
                 && !group.members.is_empty()
                 && state.offset.lag != Some(0)
             {
-                let why = match group.members.iter().any(|member| member.assignment.contains(of)) {
-                    true => "The partition is assigned, but no member fetches from it.",
-                    false => "The partition is not assigned to any member.",
+                let why = if group.members.iter().any(|member| member.assignment.contains(of)) {
+                    "The partition is assigned, but no member fetches from it."
+                } else {
+                    "The partition is not assigned to any member."
                 };
                 reasons.push((Some(of), why.into()));
             }

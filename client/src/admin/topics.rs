@@ -210,9 +210,10 @@ impl Admin {
 /// Returns an error if the broker is not the controller.
 fn redirected(mut codes: impl Iterator<Item = i16>) -> Result<(), Error> {
     let not_controller = ErrorCode::NotController;
-    match codes.any(|code| code == not_controller.code()) {
-        true => Err(Error::refused("change the topics", not_controller, None)),
-        false => Ok(()),
+    if codes.any(|code| code == not_controller.code()) {
+        Err(Error::refused("change the topics", not_controller, None))
+    } else {
+        Ok(())
     }
 }
 

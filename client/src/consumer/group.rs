@@ -247,10 +247,8 @@ impl Task {
         Error::check(answer.error_code, None, || self.doing("join"))?;
         self.identity.generation = answer.generation_id;
         let leads = answer.leader == answer.member_id;
-        let assignments = match leads && !answer.skip_assignment {
-            true => self.assign(&answer).await?,
-            false => Vec::new(),
-        };
+        let assignments =
+            if leads && !answer.skip_assignment { self.assign(&answer).await? } else { Vec::new() };
         let partitions = self.sync(&connection, &answer, assignments).await?;
         Ok(Joined { partitions, leads })
     }

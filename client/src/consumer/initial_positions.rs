@@ -16,9 +16,10 @@ impl Consumer {
         if unplaced.is_empty() {
             return Ok(());
         }
-        let committed = match self.options.group.is_some() {
-            true => self.fetch_committed(&unplaced).await?,
-            false => Committed::new(),
+        let committed = if self.options.group.is_some() {
+            self.fetch_committed(&unplaced).await?
+        } else {
+            Committed::new()
         };
         for partition in &unplaced {
             let position = match committed.get(partition) {

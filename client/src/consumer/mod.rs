@@ -343,10 +343,11 @@ impl Consumer {
         if let Some(event) = self.unfinished.take() {
             return Some(event);
         }
-        match std::mem::take(&mut self.is_outdated) {
+        if std::mem::take(&mut self.is_outdated) {
             // Treat the change as if the coordinator had started a rebalance. Rejoining will trigger one.
-            true => Some(Event::Rebalancing),
-            false => membership.events.try_recv().ok(),
+            Some(Event::Rebalancing)
+        } else {
+            membership.events.try_recv().ok()
         }
     }
 }

@@ -254,8 +254,9 @@ fn take_word(text: &mut &str, is_end: fn(char) -> bool) -> Option<String> {
 fn quoted(word: &str) -> String {
     let is_special =
         |c: char| c.is_whitespace() || matches!(c, '"' | '\'') || OPERATOR_STARTS.contains(&c);
-    match word.is_empty() || word.contains(is_special) {
-        true => format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\"")),
-        false => word.to_owned(),
+    if word.is_empty() || word.contains(is_special) {
+        format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
+    } else {
+        word.to_owned()
     }
 }

@@ -190,9 +190,10 @@ impl Producer {
         if let Some(topic) = cluster.view().topics.get(name) {
             return Ok(Arc::clone(topic));
         }
-        let view = match self.shared.options.create_topics {
-            true => cluster.require_or_create(name).await?,
-            false => cluster.require(std::slice::from_ref(name)).await?,
+        let view = if self.shared.options.create_topics {
+            cluster.require_or_create(name).await?
+        } else {
+            cluster.require(std::slice::from_ref(name)).await?
         };
         let missing = || {
             let doing = format!("find topic \"{name}\"");

@@ -51,9 +51,10 @@ impl DeadLetterRecord {
         let group = take(headers, "group")?;
         take::<String>(headers, "delivery.count");
         take::<String>(headers, "message");
-        let identity = match record.key.is_none() && record.value.is_none() {
-            true => take(headers, "topic.id").zip(take(headers, "leader.epoch").map(LeaderEpoch)),
-            false => None,
+        let identity = if record.key.is_none() && record.value.is_none() {
+            take(headers, "topic.id").zip(take(headers, "leader.epoch").map(LeaderEpoch))
+        } else {
+            None
         };
         Some(Self { group, origin: TopicPartition { topic, partition }, offset, identity, record })
     }

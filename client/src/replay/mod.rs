@@ -105,10 +105,8 @@ impl Replay {
         let topic = dead_letter_topic(admin, &self.group).await?;
         let source = Source::new(admin, self, &topic).await?;
         // The position is final only after an earlier replay has been fenced.
-        let writer = match self.is_dry_run {
-            true => None,
-            false => Some(Writer::fence(admin, &self.group).await?),
-        };
+        let writer =
+            if self.is_dry_run { None } else { Some(Writer::fence(admin, &self.group).await?) };
         let mut backlog = Backlog::of(admin, &topic).await?;
         if !self.from_start {
             report.deleted = backlog.resume(admin, &self.group, writer.is_some()).await?;

@@ -93,9 +93,10 @@ fn decrypt(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, U
         mask = sha1(&[&password, &mask]);
         key.extend(part.iter().zip(mask).map(|(byte, mask)| byte ^ mask));
     }
-    match sha1(&[&password, &key]) == *digest {
-        true => Ok(PrivateKeyDer::Pkcs8(key.into())),
-        false => Err(Unreadable::WrongPassword),
+    if sha1(&[&password, &key]) == *digest {
+        Ok(PrivateKeyDer::Pkcs8(key.into()))
+    } else {
+        Err(Unreadable::WrongPassword)
     }
 }
 

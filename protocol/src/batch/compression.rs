@@ -165,9 +165,10 @@ pub fn decompress(
     limit: usize,
 ) -> Result<Bytes, CompressionError> {
     if codec == Compression::None {
-        return match data.len() > limit {
-            true => Err(CompressionError::TooLarge { codec, limit }),
-            false => Ok(data.clone()),
+        return if data.len() > limit {
+            Err(CompressionError::TooLarge { codec, limit })
+        } else {
+            Ok(data.clone())
         };
     }
     check_blocks(codec, data, limit)?;

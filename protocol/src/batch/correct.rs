@@ -26,10 +26,7 @@ pub(super) fn correct(
     if target.0 != header.compression() {
         return repacked(&batch, header, target, rules);
     }
-    match header == *batch.header() {
-        true => Ok(batch),
-        false => Ok(patch::with_header(&batch, header)),
-    }
+    if header == *batch.header() { Ok(batch) } else { Ok(patch::with_header(&batch, header)) }
 }
 
 /// Compresses the records with another codec.

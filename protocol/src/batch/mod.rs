@@ -94,9 +94,10 @@ impl RecordBatch {
     /// Checks the CRC.
     pub fn verify_crc(&self) -> Result<(), BatchError> {
         let computed = crc32c(patch::covered(&self.bytes));
-        match self.header.crc == computed {
-            true => Ok(()),
-            false => Err(BatchError::Crc { stored: self.header.crc, computed }),
+        if self.header.crc == computed {
+            Ok(())
+        } else {
+            Err(BatchError::Crc { stored: self.header.crc, computed })
         }
     }
 

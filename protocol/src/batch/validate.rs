@@ -135,10 +135,10 @@ pub(super) fn invalid(message: impl Into<String>) -> Rejected {
 
 /// Validates the records of a partition in a Produce request. They must be exactly one batch or, before version 3, a message set.
 pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
-    let (records, converted_len) = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE
-    {
-        true => message_set::to_batch(records, rules)?,
-        false => (records, 0),
+    let (records, converted_len) = if rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
+        message_set::to_batch(records, rules)?
+    } else {
+        (records, 0)
     };
     let batch = one_batch(records, rules)?;
     check_size(batch.size_in_bytes(), rules)?;
@@ -178,12 +178,13 @@ fn one_batch(records: Bytes, rules: &Rules) -> Result<RecordBatch, Rejected> {
 
 pub(super) fn check_size(size: usize, rules: &Rules) -> Result<(), Rejected> {
     let limit = rules.max_batch_size;
-    match size > limit {
-        false => Ok(()),
-        true => Err(rejected(
+    if size > limit {
+        Err(rejected(
             ErrorCode::MessageTooLarge,
             format!("the batch has {size} bytes, but max.message.bytes of the topic is {limit}"),
-        )),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -231,9 +232,10 @@ const ATTRIBUTES_OF_CLIENTS: i16 = 0x3f;
 fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {
     let BatchHeader { producer_id, producer_epoch, base_sequence, .. } = *header;
     if !header.has_producer_id() {
-        return match header.is_transactional() || producer_id < ProducerId::NONE {
-            true => Err(invalid(format!("transactional batch with producer id {producer_id}"))),
-            false => Ok(()),
+        return if header.is_transactional() || producer_id < ProducerId::NONE {
+            Err(invalid(format!("transactional batch with producer id {producer_id}")))
+        } else {
+            Ok(())
         };
     }
     if base_sequence < Sequence(0) {
@@ -361,12 +363,13 @@ impl Faults {
         if self.count == 0 {
             return Ok(());
         }
-        let (code, message): (_, String) = match self.any_timestamp {
-            true => (ErrorCode::InvalidTimestamp, TIMESTAMPS_REJECTED.into()),
-            false => (
+        let (code, message): (_, String) = if self.any_timestamp {
+            (ErrorCode::InvalidTimestamp, TIMESTAMPS_REJECTED.into())
+        } else {
+            (
                 ErrorCode::InvalidRecord,
                 format!("one or more records have been rejected due to {} errors", self.count),
-            ),
+            )
         };
         Err(Rejected { record_errors: self.named, ..rejected(code, message) })
     }

@@ -122,10 +122,7 @@ fn walk_whole(mut rest: &[u8], count: i32, mut visit: impl FnMut(Step)) -> Resul
         };
         visit(step);
     }
-    match rest.is_empty() {
-        true => Ok(()),
-        false => Err(Stop::Record(RecordProblem::TrailingBytes).at(count)),
-    }
+    if rest.is_empty() { Ok(()) } else { Err(Stop::Record(RecordProblem::TrailingBytes).at(count)) }
 }
 
 /// Checks the first record, and returns it with the bytes after it.
@@ -168,9 +165,10 @@ fn walk<I: Input>(
     for at in 0..count {
         visit(walk_record(input, at, |_, body| body.skip_nullable()).map_err(|stop| stop.at(at))?);
     }
-    match input.at_end().map_err(|stop| stop.at(count))? {
-        true => Ok(()),
-        false => Err(Stop::Record(RecordProblem::TrailingBytes).at(count)),
+    if input.at_end().map_err(|stop| stop.at(count))? {
+        Ok(())
+    } else {
+        Err(Stop::Record(RecordProblem::TrailingBytes).at(count))
     }
 }
 

@@ -197,8 +197,8 @@ pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B
     if !versions::is_supported(key, version) {
         return Err(DecodeError::Version { key, version });
     }
-    let measure = match B::IS_REQUEST {
-        true => match validator::measure(key, version, body) {
+    let measure = if B::IS_REQUEST {
+        match validator::measure(key, version, body) {
             Err(ValidationError { problem: ValidationProblem::Text, .. })
                 if body.len() <= validator::REPLACED_BYTES_MAX =>
             {
@@ -206,11 +206,12 @@ pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B
                 validator::measure(key, version, body)?
             }
             checked => checked?,
-        },
-        false => validator::Measure {
+        }
+    } else {
+        validator::Measure {
             elements: validator::check_response(key, version, body)?,
             ..validator::Measure::default()
-        },
+        }
     };
     Ok(Checked { body, version, measure, kind: PhantomData })
 }

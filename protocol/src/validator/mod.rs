@@ -225,9 +225,10 @@ impl Walk<'_> {
 
     fn string(&mut self, nullable: bool) -> Step<()> {
         let left = self.rest.len();
-        let len = match self.flexible {
-            true => self.compact_len()?,
-            false => i64::from(i16::from_be_bytes(self.take()?)),
+        let len = if self.flexible {
+            self.compact_len()?
+        } else {
+            i64::from(i16::from_be_bytes(self.take()?))
         };
         let Some(len) = self.length(len, nullable)? else { return Ok(()) };
         if len > STRING_BYTES_MAX {
@@ -326,9 +327,10 @@ impl Walk<'_> {
 
     /// Reads a length in bytes or a number of elements; −1 means null.
     fn bytes_len(&mut self) -> Step<i64> {
-        match self.flexible {
-            true => self.compact_len(),
-            false => Ok(i64::from(i32::from_be_bytes(self.take()?))),
+        if self.flexible {
+            self.compact_len()
+        } else {
+            Ok(i64::from(i32::from_be_bytes(self.take()?)))
         }
     }
 

@@ -30,9 +30,10 @@ macro_rules! visit_rows {
 with_apis!(visit_rows);
 
 fn checked<B: ApiBody>(version: i16, body: &[u8]) -> Result<(), ValidationError> {
-    let elements = match B::IS_REQUEST {
-        true => check(B::KEY, version, body),
-        false => check_response(B::KEY, version, body),
+    let elements = if B::IS_REQUEST {
+        check(B::KEY, version, body)
+    } else {
+        check_response(B::KEY, version, body)
     };
     elements.map(drop)
 }

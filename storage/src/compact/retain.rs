@@ -78,10 +78,7 @@ impl Retain<'_> {
     ) -> Result<Kept, BatchError> {
         let header = batch.header();
         let decision = self.decide(batch, group_end)?;
-        let records = match decision.discard {
-            true => Bytes::new(),
-            false => self.unpack(batch)?,
-        };
+        let records = if decision.discard { Bytes::new() } else { self.unpack(batch)? };
         let kept =
             if decision.discard { Selection::default() } else { self.select(header, &records)? };
         if kept.count == 0 {

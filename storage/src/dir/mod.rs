@@ -323,9 +323,10 @@ pub fn lock(disk: &AnyDisk, path: &Path) -> Result<AnyFile, OpenError> {
     make_dir(disk, path).map_err(failed("create the directory"))?;
     let lock = disk.open(&path.join(LOCK_FILE_NAME), OpenMode::Create);
     let lock = lock.map_err(failed("open its lock file"))?;
-    match lock.try_lock().map_err(failed("lock it"))? {
-        true => Ok(lock),
-        false => Err(OpenError::Locked { path: path.into() }),
+    if lock.try_lock().map_err(failed("lock it"))? {
+        Ok(lock)
+    } else {
+        Err(OpenError::Locked { path: path.into() })
     }
 }
 

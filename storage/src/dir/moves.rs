@@ -60,9 +60,10 @@ impl Move {
         source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
             // A full disk may have no room for the longer name.
             let is_unchanged = source.disk().list(&source.partition_path(&self.partition)).is_ok();
-            match is_unchanged && has_run_out(&error) {
-                true => RelocateError::Copy(error),
-                false => RelocateError::Rename(error),
+            if is_unchanged && has_run_out(&error) {
+                RelocateError::Copy(error)
+            } else {
+                RelocateError::Rename(error)
             }
         })
     }

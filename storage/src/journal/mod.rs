@@ -266,9 +266,12 @@ impl<T: Clone> Journal<T> {
         if !is_quiet || writer.is_sealed_at(tail) {
             return Ok(());
         }
-        let mut seal = || match writer.make_room((dir, &self.pool), HEADER_LEN, tail)? {
-            true => writer.write_empty(&self.pool, tail),
-            false => Ok(()),
+        let mut seal = || {
+            if writer.make_room((dir, &self.pool), HEADER_LEN, tail)? {
+                writer.write_empty(&self.pool, tail)
+            } else {
+                Ok(())
+            }
         };
         unless_run_out(seal()).map(drop)
     }

@@ -63,9 +63,10 @@ impl Log {
         let active = self.active.view(self.offsets.end, self.offsets.end);
         let active = (active.size > 0).then_some(active);
         self.sealed_views(0).chain(active).map_while(|view| {
-            let found = match view.segment.base() == self.active.base() {
-                true => or_write_time(self.active.largest().map(|it| it.timestamp), &view.segment),
-                false => youngest(&view),
+            let found = if view.segment.base() == self.active.base() {
+                or_write_time(self.active.largest().map(|it| it.timestamp), &view.segment)
+            } else {
+                youngest(&view)
             };
             let youngest = match found {
                 Err(error) if has_run_out(&error) => return None,
@@ -116,9 +117,10 @@ impl UnreadSearch {
         } else {
             header.max_timestamp
         };
-        let youngest = match number == self.segments.newest() {
-            true => or_write_time(self.largest, &view.segment)?,
-            false => youngest(&view)?,
+        let youngest = if number == self.segments.newest() {
+            or_write_time(self.largest, &view.segment)?
+        } else {
+            youngest(&view)?
         };
         Ok(Some(Unread {
             offset: header.base_offset.max(self.from),

@@ -223,10 +223,7 @@ impl Log {
         }
         let size = sizes().sum::<usize>() as u64;
         let max = self.config.limits().segment_bytes;
-        match size > max {
-            true => Err(AppendError::RecordListTooLarge { size, max }),
-            false => Ok(()),
-        }
+        if size > max { Err(AppendError::RecordListTooLarge { size, max }) } else { Ok(()) }
     }
 
     fn check_producers(

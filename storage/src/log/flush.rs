@@ -260,9 +260,12 @@ fn final_error(what: &'static str) -> impl FnOnce(io::Error) -> SyncError {
 
 /// Converts the error of an operation that first opens a file. Only a lack of descriptors is temporary.
 fn opening_error(what: &'static str) -> impl FnOnce(io::Error) -> SyncError {
-    move |source| match is_out_of_descriptors(&source) {
-        true => SyncError::NoSpace { what, source },
-        false => SyncError::Final { what, source },
+    move |source| {
+        if is_out_of_descriptors(&source) {
+            SyncError::NoSpace { what, source }
+        } else {
+            SyncError::Final { what, source }
+        }
     }
 }
 

@@ -170,10 +170,7 @@ pub(super) fn prepare(
     for name in &listing.leftovers {
         disk.remove_file(&dir.join(name))?;
     }
-    let found = match listing.identity {
-        true => partition_metadata::read(disk, dir)?,
-        false => None,
-    };
+    let found = if listing.identity { partition_metadata::read(disk, dir)? } else { None };
     if let (Some(expected), Some(found)) = (opening.topic_id, found)
         && expected != found
     {

@@ -271,9 +271,10 @@ impl Log {
         let synced = self.offsets.flushed == self.offsets.end;
         let is_cold = self.active.evict_idle(synced);
         // A reader may open its indexes after this call, so another full turn must follow.
-        self.coolings_left = match std::mem::take(self.was_read.get_mut()) || !is_cold {
-            true => self.sealed.len() / EVICTED_AT_ONCE + 1,
-            false => self.coolings_left.saturating_sub(1),
+        self.coolings_left = if std::mem::take(self.was_read.get_mut()) || !is_cold {
+            self.sealed.len() / EVICTED_AT_ONCE + 1
+        } else {
+            self.coolings_left.saturating_sub(1)
         };
         for _ in 0..self.sealed.len().min(EVICTED_AT_ONCE) {
             self.idle_evicted = (self.idle_evicted + 1) % self.sealed.len();
@@ -309,10 +310,8 @@ impl Log {
     fn views_from(&self, offset: Offset) -> impl Iterator<Item = View> + '_ {
         self.record_read();
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
-        let first = match self.active.base() <= offset {
-            true => self.sealed.len(),
-            false => after.saturating_sub(1),
-        };
+        let first =
+            if self.active.base() <= offset { self.sealed.len() } else { after.saturating_sub(1) };
         self.sealed_views(first).chain(std::iter::once(self.active.view(self.offsets.end, offset)))
     }
 

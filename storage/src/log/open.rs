@@ -129,9 +129,10 @@ impl Loader<'_> {
         let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
         let stored = epochs.clone();
         let segments = listing.segments(self.files, self.dir);
-        let loaded = match (self.opening.clean_shutdown || listing.fresh) && !self.scans_all {
-            true => self.load_clean(segments, epochs)?,
-            false => self.recover(segments, epochs)?,
+        let loaded = if (self.opening.clean_shutdown || listing.fresh) && !self.scans_all {
+            self.load_clean(segments, epochs)?
+        } else {
+            self.recover(segments, epochs)?
         };
         self.finish(loaded, &listing, stored.as_ref())
     }

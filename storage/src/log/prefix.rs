@@ -29,12 +29,11 @@ impl Log {
     pub fn prefix(&self, offset: Offset) -> Prefix {
         let mut prefix = Prefix { whole_bytes: 0, shared: None };
         for view in self.views_from(Offset(-1)).take_while(|view| view.segment.base() < offset) {
-            match view.end <= offset {
-                true => prefix.whole_bytes += view.size,
-                false => {
-                    let view = View { recent: None, ..view };
-                    prefix.shared = Some(SharedSegment { view, offset });
-                }
+            if view.end <= offset {
+                prefix.whole_bytes += view.size;
+            } else {
+                let view = View { recent: None, ..view };
+                prefix.shared = Some(SharedSegment { view, offset });
             }
         }
         prefix

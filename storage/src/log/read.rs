@@ -191,9 +191,10 @@ fn find(
     access: Access,
 ) -> Result<Found, WalkError> {
     let Some(first) = view.locate(from, access)? else { return Ok(Found::Further) };
-    let limit = match limits.up_to >= view.end {
-        true => view.size,
-        false => view.locate(limits.up_to, access)?.map_or(view.size, |batch| batch.position),
+    let limit = if limits.up_to >= view.end {
+        view.size
+    } else {
+        view.locate(limits.up_to, access)?.map_or(view.size, |batch| batch.position)
     };
     match end(view, &first, limit, limits, access)? {
         Some(end) => {

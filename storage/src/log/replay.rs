@@ -150,10 +150,11 @@ fn replay_segment(
         if !batch.header.has_producer_id() {
             continue;
         }
-        let facts = match batch.header.is_control() {
-            true => produced::of_batch(&batch.header, &view.segment.batch(&batch)?)
-                .map_err(|error| OpenError::Damaged(error.to_string()))?,
-            false => Some(produced::of_data(&batch.header)),
+        let facts = if batch.header.is_control() {
+            produced::of_batch(&batch.header, &view.segment.batch(&batch)?)
+                .map_err(|error| OpenError::Damaged(error.to_string()))?
+        } else {
+            Some(produced::of_data(&batch.header))
         };
         if let Some(facts) = facts {
             let completed = producers.apply(now, &facts);

@@ -82,9 +82,10 @@ impl<E: Entry> IndexFile<E> {
                 return Err(WalkError::WrongIndex);
             }
             reads += 1;
-            window = read(match reads <= ESTIMATES_MAX {
-                true => window.estimate(limit).clamp(low, high),
-                false => low.midpoint(high),
+            window = read(if reads <= ESTIMATES_MAX {
+                window.estimate(limit).clamp(low, high)
+            } else {
+                low.midpoint(high)
             })?;
         }
     }
@@ -101,9 +102,10 @@ impl<E: Entry> IndexFile<E> {
         let mut entries = Vec::with_capacity(len);
         entries.extend(bytes[..read].chunks_exact(E::LEN).map_while(|it| E::read(self.base, it)));
         let ascends = entries.is_sorted_by(|earlier, later| later.follows(*earlier));
-        match entries.len() == len && ascends {
-            true => Ok(Window { start, entries }),
-            false => Err(WalkError::WrongIndex),
+        if entries.len() == len && ascends {
+            Ok(Window { start, entries })
+        } else {
+            Err(WalkError::WrongIndex)
         }
     }
 }

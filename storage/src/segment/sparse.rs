@@ -199,10 +199,7 @@ pub(crate) fn write_entries(disk: &AnyDisk, path: &Path, at: u64, bytes: &[u8]) 
     if file.size()? > end {
         file.set_len(end)?;
     }
-    match bytes.is_empty() {
-        true => Ok(()),
-        false => file.write_at(&[IoSlice::new(bytes)], at),
-    }
+    if bytes.is_empty() { Ok(()) } else { file.write_at(&[IoSlice::new(bytes)], at) }
 }
 
 /// Reads the first `limit` entries of an index file, up to the first that is out of order or not `valid`. Kafka leaves zeros after the

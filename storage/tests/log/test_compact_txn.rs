@@ -210,9 +210,10 @@ impl World {
 fn keys(records: impl Iterator<Item = (u8, bool, Offset)>) -> Keys {
     let mut keys = Keys::new();
     for (key, has_value, offset) in records {
-        match has_value {
-            true => drop(keys.insert(key, offset)),
-            false => drop(keys.remove(&key)),
+        if has_value {
+            keys.insert(key, offset);
+        } else {
+            keys.remove(&key);
         }
     }
     keys

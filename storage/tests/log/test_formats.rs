@@ -60,13 +60,14 @@ fn files(disk: &AnyDisk, dir: &Path) -> Files {
     for entry in disk.list(dir).expect("listed") {
         let name = PathBuf::from(&entry.name);
         let path = dir.join(&entry.name);
-        match entry.is_dir {
-            true => files.extend(
+        if entry.is_dir {
+            files.extend(
                 self::files(disk, &path)
                     .into_iter()
                     .map(|(inner, bytes)| (name.join(inner), bytes)),
-            ),
-            false => drop(files.insert(name, read_file(disk, &path).expect("read"))),
+            )
+        } else {
+            drop(files.insert(name, read_file(disk, &path).expect("read")))
         }
     }
     files.remove(Path::new(".lock"));
@@ -79,10 +80,10 @@ fn kept(dir: &Path) -> Files {
     for entry in std::fs::read_dir(dir).expect("the fixture") {
         let path = entry.expect("an entry").path();
         let name = PathBuf::from(path.file_name().expect("a name"));
-        match path.is_dir() {
-            true => files
-                .extend(kept(&path).into_iter().map(|(inner, bytes)| (name.join(inner), bytes))),
-            false => drop(files.insert(name, std::fs::read(&path).expect("read"))),
+        if path.is_dir() {
+            files.extend(kept(&path).into_iter().map(|(inner, bytes)| (name.join(inner), bytes)))
+        } else {
+            drop(files.insert(name, std::fs::read(&path).expect("read")))
         }
     }
     files

@@ -114,9 +114,10 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
         let disk = mem_disk();
         let mut log = open(&disk.this_life().any(), config);
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
-        match is_killed {
-            true => disk.cut_power_after(nth),
-            false => disk.inject(Fault::Sync, nth),
+        if is_killed {
+            disk.cut_power_after(nth)
+        } else {
+            disk.inject(Fault::Sync, nth)
         }
         drop(log.unflushed().expect("unsynced").run());
         disk.kill();

@@ -144,9 +144,8 @@ impl Crowd {
     /// Returns the greatest length of the full lists that stays within the limit.
     fn count(&self, limit: usize) -> usize {
         let bits = (0..=limit.ilog2()).rev().map(|bit| 1_usize << bit);
-        bits.fold(0_usize, |count, bit| match self.body.elements(count + bit) <= limit {
-            true => count + bit,
-            false => count,
+        bits.fold(0_usize, |count, bit| {
+            if self.body.elements(count + bit) <= limit { count + bit } else { count }
         })
     }
 }

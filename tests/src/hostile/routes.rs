@@ -56,9 +56,10 @@ impl Route {
             |name: &String| Some(format!("{name}={}", parameters::value(self, name, limit)?));
         let fields = self.parameters.iter().filter_map(field).collect::<Vec<_>>().join("&");
         // A form may change its topic or group, so it gets one that no other attack depends on.
-        let (topic, query, form) = match self.is_post {
-            true => ("t9", String::new(), format!("token={token}&{fields}")),
-            false => ("t0", fields, String::new()),
+        let (topic, query, form) = if self.is_post {
+            ("t9", String::new(), format!("token={token}&{fields}"))
+        } else {
+            ("t0", fields, String::new())
         };
         let segments = self.path.split('/').map(|segment| match segment {
             "{topic}" | "{group}" => topic,

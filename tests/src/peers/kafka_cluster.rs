@@ -39,9 +39,10 @@ impl KafkaCluster {
         let is_kraft = !release.starts_with("2.");
         let node = |id: &str| -> Result<Properties> {
             let mut properties = node_properties(&dir.path().join(id), id, count)?;
-            match is_kraft {
-                true => use_kraft(&mut properties, port),
-                false => use_zookeeper(&mut properties, port),
+            if is_kraft {
+                use_kraft(&mut properties, port)
+            } else {
+                use_zookeeper(&mut properties, port)
             }
             change(&mut properties);
             if is_kraft {
@@ -49,9 +50,10 @@ impl KafkaCluster {
             }
             Ok(properties)
         };
-        let metadata = match is_kraft {
-            true => kafka.launch(&node(CONTROLLER_ID)?)?,
-            false => launch_zookeeper(&kafka, dir.path(), port)?,
+        let metadata = if is_kraft {
+            kafka.launch(&node(CONTROLLER_ID)?)?
+        } else {
+            launch_zookeeper(&kafka, dir.path(), port)?
         };
         let mut brokers = Vec::new();
         for id in 1..=count {

@@ -29,9 +29,10 @@ impl Cgroup {
     /// Creates a group whose processes are killed if they need more than this many bytes.
     pub fn with_memory(bytes: u64) -> Result<Self> {
         let version_1 = Path::new(ROOT).join("memory");
-        let (group, limit, swap) = match version_1.exists() {
-            true => (Self::below(&version_1)?, "memory.limit_in_bytes", "memory.swappiness"),
-            false => (Self::below(Path::new(ROOT))?, "memory.max", "memory.swap.max"),
+        let (group, limit, swap) = if version_1.exists() {
+            (Self::below(&version_1)?, "memory.limit_in_bytes", "memory.swappiness")
+        } else {
+            (Self::below(Path::new(ROOT))?, "memory.max", "memory.swap.max")
         };
         fs::write(group.0.path().join(limit), bytes.to_string()).context("limit the memory")?;
         let _fails_without_swap = fs::write(group.0.path().join(swap), "0");

@@ -122,9 +122,10 @@ impl Process {
             port,
             security_protocol: 0,
         };
-        let controllers_at = match self.role.is_controller() {
-            true => vec![endpoint("CONTROLLER", CONTROLLER_PORT)],
-            false => Vec::new(),
+        let controllers_at = if self.role.is_controller() {
+            vec![endpoint("CONTROLLER", CONTROLLER_PORT)]
+        } else {
+            Vec::new()
         };
         let node = OpenedNode::open(self.platform(), self.settings(), controllers_at).await?;
         self.world.metadata.opened(self.id, node.controller());
@@ -139,10 +140,8 @@ impl Process {
             let controllers = StreamListener::for_controllers(&node, "CONTROLLER");
             network.plug(Address::new(self.host.clone(), CONTROLLER_PORT), controllers);
         }
-        let clients_at = match self.role.is_broker() {
-            true => vec![endpoint("PLAINTEXT", PORT)],
-            false => Vec::new(),
-        };
+        let clients_at =
+            if self.role.is_broker() { vec![endpoint("PLAINTEXT", PORT)] } else { Vec::new() };
         let node = node.join(clients_at).await?;
         if node.broker().config().schemas.enable {
             registry::install(node.broker());

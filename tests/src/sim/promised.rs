@@ -60,9 +60,12 @@ impl Promised {
     fn missing_record(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
         let held = log.written();
         let is_compacted = is_compacted(of);
-        let has = |offset: Offset, mark: Mark| match is_compacted {
-            true => held.range(offset..).any(|(_, later)| later.key() == mark.key()),
-            false => held.get(&offset) == Some(&mark),
+        let has = |offset: Offset, mark: Mark| {
+            if is_compacted {
+                held.range(offset..).any(|(_, later)| later.key() == mark.key())
+            } else {
+                held.get(&offset) == Some(&mark)
+            }
         };
         let (offset, promise) = self.records.iter().find(|(at, one)| !has(**at, one.mark))?;
         Some(format!("{} at offset {offset}", promise.mark))

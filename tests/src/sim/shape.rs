@@ -79,9 +79,12 @@ impl Shape {
         };
         let log_dirs = *[1, 1, 2, 3].choose(rng).expect("not empty");
         let in_sync_min = *[1, 2, 2, 2, 3].choose(rng).expect("not empty");
-        let mut time = |slow: &[u64]| match rng.random_bool(0.5) {
-            true => FAST,
-            false => Duration::from_millis(*slow.choose(rng).expect("not empty")),
+        let mut time = |slow: &[u64]| {
+            if rng.random_bool(0.5) {
+                FAST
+            } else {
+                Duration::from_millis(*slow.choose(rng).expect("not empty"))
+            }
         };
         let latency_max = time(&[20, 100]);
         let work_max = time(&[15, 60]);

@@ -56,9 +56,10 @@ impl Walk {
         let cut = self.cut(&hosts);
         let fault = *FAULTS.choose(&mut self.rng).expect("the list is not empty");
         // One time in five, all machines are affected.
-        let victims = match self.rng.random_ratio(1, 5) {
-            true => hosts,
-            false => vec![*hosts.choose(&mut self.rng).expect("the list is not empty")],
+        let victims = if self.rng.random_ratio(1, 5) {
+            hosts
+        } else {
+            vec![*hosts.choose(&mut self.rng).expect("the list is not empty")]
         };
         let length = Duration::from_millis(self.rng.random_range(LENGTHS_MS));
         println!("{fault:?} {victims:?} for {length:?}, cut {cut:?}");

@@ -49,9 +49,10 @@ impl Search {
 
     /// Records whether a rate was sustained.
     pub(super) fn record(&mut self, rate: f64, is_sustained: bool) {
-        match is_sustained {
-            true => self.sustained = Some(rate),
-            false => self.exceeded = Some(rate),
+        if is_sustained {
+            self.sustained = Some(rate);
+        } else {
+            self.exceeded = Some(rate);
         }
     }
 

@@ -69,9 +69,10 @@ impl Trial {
             reached: if is_sustained { self.rate } else { self.outcome.total.write_rate() },
             p99_ms: ms(p99(&self.outcome.total.stats)),
             is_sustained,
-            result: match self.is_disturbed {
-                true => "a broker came or went".to_owned(),
-                false => self.grade.to_string(),
+            result: if self.is_disturbed {
+                "a broker came or went".to_owned()
+            } else {
+                self.grade.to_string()
             },
         }
     }

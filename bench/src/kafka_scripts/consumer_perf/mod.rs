@@ -52,9 +52,10 @@ fn properties(parsed: &Parsed) -> Result<Properties, JavaException> {
         config.set(&key, value);
     }
     config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
-    let group = match parsed.has(options::GROUP) {
-        true => parsed.value(options::GROUP)?.unwrap_or_default(),
-        false => format!("perf-consumer-{}", rand::random_range(0..100_000)),
+    let group = if parsed.has(options::GROUP) {
+        parsed.value(options::GROUP)?.unwrap_or_default()
+    } else {
+        format!("perf-consumer-{}", rand::random_range(0..100_000))
     };
     config.set("group.id", group);
     let fetch = parsed.value(options::FETCH_SIZE)?.unwrap_or_default();

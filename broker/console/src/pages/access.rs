@@ -139,9 +139,10 @@ fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, part: &str) -> Markup {
             .map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("(default)")));
         let entity = names.collect::<Vec<_>>().join(", ");
         for (key, value) in values.iter().filter(|_| entity.contains(part)) {
-            let limit = match key.ends_with("byte_rate") {
-                true => numbers::bytes_per_second(*value as f32),
-                false => value.to_string(),
+            let limit = if key.ends_with("byte_rate") {
+                numbers::bytes_per_second(*value as f32)
+            } else {
+                value.to_string()
             };
             rows.push(html! { td.name { (entity) } td { code { (key) } } td { (limit) } });
         }

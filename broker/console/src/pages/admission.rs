@@ -57,9 +57,10 @@ async fn charge_response(
     let (head, body) = response.into_parts();
     let page = to_bytes(body, usize::MAX).await.expect("the page is in memory");
     drop(request);
-    let reservation = match page.len() <= REQUEST_BYTES {
-        true => allowance.reserve(page.len()),
-        false => allowance.try_reserve(page.len())?,
+    let reservation = if page.len() <= REQUEST_BYTES {
+        allowance.reserve(page.len())
+    } else {
+        allowance.try_reserve(page.len())?
     };
     Some(Response::from_parts(head, Body::from(reservation.attach(page))))
 }

@@ -149,8 +149,9 @@ fn console_link(bound: SocketAddr, is_https: bool, host: &str) -> Markup {
     let address =
         ip.map_or_else(|| format!("{host}:{port}"), |ip| SocketAddr::new(ip, port).to_string());
     let url = format!("{}://{address}/", if is_https { "https" } else { "http" });
-    match bound.ip().is_loopback() && !is_loopback(host) {
-        true => html! { code { (url) } ", only on its own machine" },
-        false => html! { a href=(url) { (url) } },
+    if bound.ip().is_loopback() && !is_loopback(host) {
+        html! { code { (url) } ", only on its own machine" }
+    } else {
+        html! { a href=(url) { (url) } }
     }
 }

@@ -29,11 +29,12 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
                 .iter()
                 .any(|name| name.contains(part))
     });
-    let mut usage =
-        match context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME) {
-            true => inquiry.ask_all(&DescribeQuotaUsage {}, "describe the use of quotas").await,
-            false => Vec::new(),
-        };
+    let mut usage = if context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME)
+    {
+        inquiry.ask_all(&DescribeQuotaUsage {}, "describe the use of quotas").await
+    } else {
+        Vec::new()
+    };
     usage.sort_by(|(_, one), (_, other)| share(other).total_cmp(&share(one)));
     let address = |list| format!("/clients?{}{list}=", repeat(fields, &["q", "topic", "all"]));
     let (clients, client_links) = paging::page(&all, fields.text("page"), &address("page"));

@@ -109,11 +109,10 @@ impl Form {
 
     /// Checks that the user has typed the name of the thing to delete.
     pub(super) fn confirm(&self, name: &str) -> Result<(), Error> {
-        match self.fields.text("confirm") == name {
-            true => Ok(()),
-            false => {
-                Err(Error::Invalid(format!("nothing was deleted: type \"{name}\" to confirm")))
-            }
+        if self.fields.text("confirm") == name {
+            Ok(())
+        } else {
+            Err(Error::Invalid(format!("nothing was deleted: type \"{name}\" to confirm")))
         }
     }
 }

@@ -59,8 +59,8 @@ pub(super) async fn page(
         paging::page(&by_lag, context.fields.text("offsets"), &address("offsets"));
     let (shown, member_links) =
         paging::page(&description.members, context.fields.text("members"), &address("members"));
-    let queue = match description.is_share() {
-        true => Some(
+    let queue = if description.is_share() {
+        Some(
             Box::pin(queue::section(
                 &context,
                 &inquiry,
@@ -69,8 +69,9 @@ pub(super) async fn page(
                 &address("offsets"),
             ))
             .await,
-        ),
-        false => None,
+        )
+    } else {
+        None
     };
     let content = html! {
         (heading(&name, "Overview"))

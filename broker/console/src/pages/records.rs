@@ -84,9 +84,10 @@ pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), Pag
             context.user.principal
         )
     };
-    match context.may(Operation::Read, ResourceType::Topic, topic) {
-        true => Ok(()),
-        false => Err(PageError(StatusCode::FORBIDDEN, why())),
+    if context.may(Operation::Read, ResourceType::Topic, topic) {
+        Ok(())
+    } else {
+        Err(PageError(StatusCode::FORBIDDEN, why()))
     }
 }
 
@@ -131,9 +132,10 @@ impl<'a> Results<'a> {
             // Matches may still arrive after the page, and need their columns.
             let sampled = Vec::from_iter(sampled.filter(|_| records.is_empty()));
             let any = Search { newest_first: true, limit: SAMPLE, ..Search::default() };
-            let other = match sampled.is_empty() {
-                true => None,
-                false => Some(any.run(inquiry, &context.allowance, sampled).await),
+            let other = if sampled.is_empty() {
+                None
+            } else {
+                Some(any.run(inquiry, &context.allowance, sampled).await)
             };
             let sample = other.as_ref().map_or(&records, |other| &other.records);
             decoder.columns =

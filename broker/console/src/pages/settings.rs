@@ -74,25 +74,24 @@ async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: 
     let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
     let (sizes, groups) =
         join(sizes(inquiry, &all), consumers::groups(inquiry, Some(&topic.name), may_see)).await;
-    let size = match sizes.len() == all.len() {
-        true => numbers::bytes(sizes.values().sum::<i64>() as f64),
-        false => "an unknown size".into(),
+    let size = if sizes.len() == all.len() {
+        numbers::bytes(sizes.values().sum::<i64>() as f64)
+    } else {
+        "an unknown size".into()
     };
     let mut names: Vec<_> = groups.iter().map(|it| it.description.group.clone()).collect();
     if names.len() > GROUPS_NAMED {
         names.splice(GROUPS_NAMED.., [format!("{} more", names.len() - GROUPS_NAMED)]);
     }
-    let offsets = match names.is_empty() {
-        true => "its groups".into(),
-        false => words::list(names, "and"),
-    };
+    let offsets = if names.is_empty() { "its groups".into() } else { words::list(names, "and") };
     let delay = context.broker.config().topics.topic_delete_delay_ms;
-    let undo = match delay > 0 {
-        true => format!(
+    let undo = if delay > 0 {
+        format!(
             "An administrator can undelete it for {}, unless a disk needs the space.",
             numbers::milliseconds(delay)
-        ),
-        false => "This cannot be undone.".into(),
+        )
+    } else {
+        "This cannot be undone.".into()
     };
     format!(
         "The topic has {size}. It is deleted on all brokers of cluster {}, with the offsets of {offsets}. {undo}",

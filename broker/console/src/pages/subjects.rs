@@ -122,9 +122,10 @@ impl From<RegistryError> for PageError {
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
         // The cause of an outage may name a broker.
-        match status.is_server_error() && is_for_reader() {
-            true => Self(status, "The schema registry does not answer. Try again later.".into()),
-            false => Self(status, format!("The schemas cannot be shown: {error}")),
+        if status.is_server_error() && is_for_reader() {
+            Self(status, "The schema registry does not answer. Try again later.".into())
+        } else {
+            Self(status, format!("The schemas cannot be shown: {error}"))
         }
     }
 }

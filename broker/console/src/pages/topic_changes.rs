@@ -65,13 +65,12 @@ pub(super) async fn move_leader(Path(name): Path<String>, form: Form) -> Redirec
         let (index, leader) =
             wanted.ok_or(Error::Invalid("enter a partition and a broker".into()))?;
         let topic = require_topic(form.admin.cluster(), &name).await?;
-        let message = match elect(&form.admin, &topic, PartitionIndex(index), NodeId(leader))
-            .await?
-        {
-            true => format!("Broker {leader} now leads {name}-{index}."),
-            false => format!(
+        let message = if elect(&form.admin, &topic, PartitionIndex(index), NodeId(leader)).await? {
+            format!("Broker {leader} now leads {name}-{index}.")
+        } else {
+            format!(
                 "Broker {leader} will lead {name}-{index} when share groups have finished the records that they hold."
-            ),
+            )
         };
         Ok(Done { message, next: page.clone() })
     };

@@ -73,10 +73,11 @@ impl RegistryPort {
     ) -> io::Result<Self> {
         let port = Port::bind("schema.registry.listener", address).await?;
         let local = Local::new(config, address, port.address, issuers);
-        let hosts = match local.requires_login() {
+        let hosts = if local.requires_login() {
             // A browser does not send the password of one site to another.
-            true => Hosts::All,
-            false => Hosts::of_broker(config, address, port.address),
+            Hosts::All
+        } else {
+            Hosts::of_broker(config, address, port.address)
         };
         let broker = Arc::clone(&local.broker);
         let state =

@@ -230,9 +230,10 @@ impl Scan {
     fn next_window(&self, index: usize) -> Window {
         let Cursor { rest, span, .. } = &self.cursors[index];
         let Range { start, end } = rest.offsets;
-        let offsets = match self.search.newest_first {
-            true => start.max(end - span)..end,
-            false => start..end.min(start.saturating_add(*span)),
+        let offsets = if self.search.newest_first {
+            start.max(end - span)..end
+        } else {
+            start..end.min(start.saturating_add(*span))
         };
         Window::new(
             Arc::clone(&self.search),
@@ -343,10 +344,8 @@ fn next_span(reader: &Reader, window: &Window, took: Duration) -> i64 {
     // Aborted records are fetched but not scanned, whereas the last fetch may be mostly outside the window.
     let fetched = window.fetched_bytes.saturating_sub(reader.fetch_bytes);
     let used = window.tally.bytes.max(fetched).max(1) as f64;
-    let in_time = match window.throttle.is_zero() {
-        true => used * WINDOW_TIME.div_duration_f64(took),
-        false => 0.0,
-    };
+    let in_time =
+        if window.throttle.is_zero() { used * WINDOW_TIME.div_duration_f64(took) } else { 0.0 };
     let wanted = in_time.clamp(reader.fetch_bytes as f64, reader.window_bytes as f64);
     let covered = (window.reached - window.offsets.start) as f64;
     ((covered * (wanted / used).min(GROWTH_MAX)) as i64).max(1)

@@ -297,9 +297,10 @@ impl Window {
     /// Compares a record, unless it or an earlier one has to wait for a schema.
     fn take(&mut self, record: Record) {
         self.tally.bytes += weight(&record);
-        match self.waiting.is_empty() && !self.search.decodes.may_be_framed(&record) {
-            true => self.look_at(record, None),
-            false => self.waiting.push(record),
+        if self.waiting.is_empty() && !self.search.decodes.may_be_framed(&record) {
+            self.look_at(record, None)
+        } else {
+            self.waiting.push(record)
         }
     }
 

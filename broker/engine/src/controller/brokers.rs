@@ -230,9 +230,10 @@ impl Controller {
         if broker.fenced && !next.fenced {
             self.grow_system_topics(draft);
         }
-        match next.fenced {
-            true => self.sessions.forget(request.id),
-            false => self.sessions.heard_of(now.instant, request.id),
+        if next.fenced {
+            self.sessions.forget(request.id)
+        } else {
+            self.sessions.heard_of(now.instant, request.id)
         }
         let should_shut_down = request.want_shut_down && next.shutting_down;
         Ok(HeartbeatReply { fenced: next.fenced, should_shut_down })

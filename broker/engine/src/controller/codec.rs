@@ -36,10 +36,7 @@ impl<T: Field, E: Field> Field for Result<T, E> {
         }
     }
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(match bool::take(input)? {
-            true => Ok(Field::take(input)?),
-            false => Err(Field::take(input)?),
-        })
+        Ok(if bool::take(input)? { Ok(Field::take(input)?) } else { Err(Field::take(input)?) })
     }
 }
 

@@ -246,9 +246,10 @@ pub(super) fn drop_copies(request: &DropCopies, draft: &mut Draft) -> Vec<Delete
             !it.replicas.contains(&request.broker) || it.isr.iter().chain(&*it.eligible).any(keeps)
         };
         let name = topic.name.clone();
-        match topic.partitions.iter().all(survives) {
-            true => change_state(id, draft, |state| state.dropped.push(request.broker)),
-            false => draft.add(RemoveTopicRecord { id }),
+        if topic.partitions.iter().all(survives) {
+            change_state(id, draft, |state| state.dropped.push(request.broker));
+        } else {
+            draft.add(RemoveTopicRecord { id });
         }
         Some(DeletedTopic { name, id })
     };

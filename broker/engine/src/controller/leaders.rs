@@ -28,9 +28,10 @@ use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord, T
 /// Returns the brokers whose disks are writable, or all of them if none is.
 pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId> {
     let takes_records = |id: &NodeId| brokers.get(*id).is_some_and(|one| one.takes_records());
-    match ids.iter().any(takes_records) {
-        true => ids.into_iter().filter(takes_records).collect(),
-        false => ids,
+    if ids.iter().any(takes_records) {
+        ids.into_iter().filter(takes_records).collect()
+    } else {
+        ids
     }
 }
 
@@ -212,12 +213,11 @@ fn settled(
         isr.retain(|other| *other != id);
     }
     let concerns_eligible = concerned.is_some_and(|id| partition.eligible.contains(&id));
-    let eligible = match *isr == *partition.isr && !concerns_eligible {
-        true => partition.eligible.clone(),
-        false => {
-            let then = eligible(&topic.name, partition, Next::with_isr(partition, &isr), draft);
-            without(&then, lost.as_slice()).into()
-        }
+    let eligible = if *isr == *partition.isr && !concerns_eligible {
+        partition.eligible.clone()
+    } else {
+        let then = eligible(&topic.name, partition, Next::with_isr(partition, &isr), draft);
+        without(&then, lost.as_slice()).into()
     };
     let has_restarted = matches!(event, ClusterEvent::Restarted(id) if leader == Some(id));
     let new_leadership = leader != partition.leader || has_restarted;

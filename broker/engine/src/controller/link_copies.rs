@@ -275,9 +275,10 @@ pub(super) fn check_copied_configs(
     let linked = image.links().topic(topic.id);
     let is_copied = linked.is_some_and(|linked| linked.state.is_copy() && linked.stopped.is_none());
     let mut keys = before.keys().chain(after.keys());
-    match is_copied && keys.any(|key| !is_local_key(key) && before.get(key) != after.get(key)) {
-        true => check_unlinked(topic, "change settings", "switch", image),
-        false => Ok(()),
+    if is_copied && keys.any(|key| !is_local_key(key) && before.get(key) != after.get(key)) {
+        check_unlinked(topic, "change settings", "switch", image)
+    } else {
+        Ok(())
     }
 }
 

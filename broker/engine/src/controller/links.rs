@@ -290,9 +290,10 @@ pub fn check_unlinked(
 ) -> Result<(), ApiError> {
     let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
     let source = image.links().get(&linked.link).map_or("", |link| link.spec.bootstrap.as_str());
-    let advice = match linked.state.is_copy() {
-        true => format!("{what} at its source ({source}), or {remedy} the link first"),
-        false => format!("finish the link before you {what}"),
+    let advice = if linked.state.is_copy() {
+        format!("{what} at its source ({source}), or {remedy} the link first")
+    } else {
+        format!("finish the link before you {what}")
     };
     Err(refuse_local_change(topic, &advice, image))
 }

@@ -181,12 +181,13 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     };
     let has = without(&partition.replicas, &partition.reassignment.removing).len();
     let gets = target.len();
-    match has == gets {
-        true => Ok(()),
-        false => Err(ApiError::new(
+    if has == gets {
+        Ok(())
+    } else {
+        Err(ApiError::new(
             ErrorCode::InvalidReplicationFactor,
             format!("The replication factor is changed from {has} to {gets}"),
-        )),
+        ))
     }
 }
 

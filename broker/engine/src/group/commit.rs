@@ -37,9 +37,12 @@ impl Coordinator {
                 None => record,
             });
         }
-        Ok(request.reply_with(|partition| match is_too_long(&partition.metadata, limit) {
-            true => ErrorCode::OffsetMetadataTooLarge,
-            false => ErrorCode::None,
+        Ok(request.reply_with(|partition| {
+            if is_too_long(&partition.metadata, limit) {
+                ErrorCode::OffsetMetadataTooLarge
+            } else {
+                ErrorCode::None
+            }
         }))
     }
 

@@ -37,9 +37,10 @@ impl Coordinator {
     pub(super) fn first_sweep_in(&self) -> Duration {
         let topics = self.stored.groups().flat_map(|(_, group)| group.offsets.values());
         let mut commits = topics.flat_map(|partitions| partitions.values());
-        match commits.any(|commit| commit.committed == CommittedOffset::UNDATED) {
-            true => Duration::ZERO,
-            false => self.config.sweep_interval(),
+        if commits.any(|commit| commit.committed == CommittedOffset::UNDATED) {
+            Duration::ZERO
+        } else {
+            self.config.sweep_interval()
         }
     }
 

@@ -156,9 +156,10 @@ impl FailedPrecondition {
     /// Returns the problem with all of its items, in as many messages as they need.
     fn in_full(&self) -> Vec<String> {
         let parts = self.items.chunks(NAMED_MAX);
-        match self.items.is_empty() {
-            true => vec![self.problem.clone()],
-            false => parts.map(|some| format!("{}: {}", self.problem, some.join(", "))).collect(),
+        if self.items.is_empty() {
+            vec![self.problem.clone()]
+        } else {
+            parts.map(|some| format!("{}: {}", self.problem, some.join(", "))).collect()
         }
     }
 }

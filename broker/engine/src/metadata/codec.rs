@@ -351,10 +351,7 @@ impl<M, T: Field<M>> Field<M> for Option<T> {
         }
     }
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        match bool::take(input)? {
-            true => T::take(input).map(Some),
-            false => Ok(None),
-        }
+        if bool::take(input)? { T::take(input).map(Some) } else { Ok(None) }
     }
 }
 

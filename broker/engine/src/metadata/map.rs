@@ -242,9 +242,10 @@ impl<K: Ord + Clone, V: Clone + Default + PartialEq> ChunkedMap<K, Arc<V>> {
 impl<K: Ord + Clone> ChunkedMap<K, ()> {
     /// Adds a key to this set, or removes it.
     pub(super) fn set_present(&mut self, key: K, is_present: bool) {
-        match is_present {
-            true => self.insert(key, ()),
-            false => self.remove(&key),
+        if is_present {
+            self.insert(key, ())
+        } else {
+            self.remove(&key)
         };
     }
 }

@@ -80,9 +80,10 @@ impl<W: Waiter> Partition<W> {
             leader_epoch: self.following()?.epoch,
             last_fetched_epoch: self.log.latest_epoch(),
             // With write caching, records count as synced once they are in the page cache.
-            synced: match self.log.config().write_caching {
-                true => self.log.end_offset(),
-                false => self.log.durable_offset(),
+            synced: if self.log.config().write_caching {
+                self.log.end_offset()
+            } else {
+                self.log.durable_offset()
             },
             start: Some(self.log.start_offset()),
             start_on_disk: Some(self.start_on_disk()),

@@ -68,9 +68,12 @@ impl<W: Waiter> Partition<W> {
         let known = |offset, leader_epoch| {
             Listing::Known(ListedOffset { timestamp: TimestampMs::NONE, offset, leader_epoch })
         };
-        let at = |offset: Offset| match offset < offsets.local_start {
-            true => known(offset, LeaderEpoch::NONE),
-            false => known(offset, self.log.epochs().epoch_at(offset).unwrap_or(epoch)),
+        let at = |offset: Offset| {
+            if offset < offsets.local_start {
+                known(offset, LeaderEpoch::NONE)
+            } else {
+                known(offset, self.log.epochs().epoch_at(offset).unwrap_or(epoch))
+            }
         };
         let uploaded = self.tier().map(Tier::log).filter(|log| !log.epoch_ranges.is_empty());
         Ok(match spec {

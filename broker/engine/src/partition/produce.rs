@@ -86,9 +86,8 @@ impl<W: Waiter> Partition<W> {
         all: Option<AllReplicas<W>>,
     ) -> Result<Produced, ProduceError> {
         let first = deferred::first(&batches);
-        let epoch = self.may_append(all.as_ref()).and_then(|epoch| match self.is_held(&batches) {
-            true => Err(ProduceError::NotEnoughReplicas),
-            false => Ok(epoch),
+        let epoch = self.may_append(all.as_ref()).and_then(|epoch| {
+            if self.is_held(&batches) { Err(ProduceError::NotEnoughReplicas) } else { Ok(epoch) }
         });
         let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
         self.forget_old_batches(&batches);
@@ -190,9 +189,10 @@ impl<W: Waiter> Partition<W> {
                 && past.leader.epoch() >= awaited.epoch
                 && awaited.outcome(&past.leader, past.offsets, write_caching) == Some(Ok(()))
         };
-        match self.past.as_deref().is_some_and(was_acknowledged) {
-            true => Some(Ok(())),
-            false => Some(Err(code)),
+        if self.past.as_deref().is_some_and(was_acknowledged) {
+            Some(Ok(()))
+        } else {
+            Some(Err(code))
         }
     }
 

@@ -287,9 +287,12 @@ impl Replicas {
     ///
     /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The members count as caught up until then.
     pub fn rest(&mut self, position: &LeaderPosition) -> bool {
-        let is_settled = |(id, follower): (&NodeId, &Follower)| match self.in_sync.contains(id) {
-            true => follower.has_synced_up_to(position.end),
-            false => !follower.may_join(position),
+        let is_settled = |(id, follower): (&NodeId, &Follower)| {
+            if self.in_sync.contains(id) {
+                follower.has_synced_up_to(position.end)
+            } else {
+                !follower.may_join(position)
+            }
         };
         self.is_resting = self.proposed.is_none() && self.followers.iter().all(is_settled);
         self.is_resting

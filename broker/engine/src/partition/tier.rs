@@ -88,14 +88,15 @@ impl Tier {
 
     /// Returns the size of the remote segments that count, if it is known.
     pub fn stored_bytes(&self) -> Option<u64> {
-        match self.log.is_compacted && !self.log.epoch_ranges.is_empty() {
-            true => Some(self.log.generation.bytes),
-            false => self.is_listed.then(|| {
+        if self.log.is_compacted && !self.log.epoch_ranges.is_empty() {
+            Some(self.log.generation.bytes)
+        } else {
+            self.is_listed.then(|| {
                 self.remote_segments
                     .iter()
                     .map(|remote_segment| u64::from(remote_segment.bytes))
                     .sum()
-            }),
+            })
         }
     }
 
@@ -270,9 +271,12 @@ impl<W: Waiter> Partition<W> {
         }
         // A deletion that this broker has allowed in its last epoch still stands.
         let wanted = self.tier.take().map(|tier| tier.wanted_start).unwrap_or_default();
-        let tier = remote.map(|log| match log.is_compacted && !self.continues(log) {
-            true => Tier::replacing(epoch, log, self.log.end_offset()),
-            false => Tier::new(epoch, log.clone()),
+        let tier = remote.map(|log| {
+            if log.is_compacted && !self.continues(log) {
+                Tier::replacing(epoch, log, self.log.end_offset())
+            } else {
+                Tier::new(epoch, log.clone())
+            }
         });
         self.tier = tier.map(Box::new);
         match self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) {
@@ -292,9 +296,10 @@ impl<W: Waiter> Partition<W> {
             order.is_gt() || (order.is_eq() && has_grown)
         };
         let Some(tier) = self.tier_in(epoch).filter(is_news) else { return false };
-        match remote.is_compacted {
-            true => tier.follow_compacted(remote),
-            false => tier.follow(remote),
+        if remote.is_compacted {
+            tier.follow_compacted(remote)
+        } else {
+            tier.follow(remote)
         }
         self.advance_local_start(remote.start);
         self.settle();
@@ -380,11 +385,10 @@ impl<W: Waiter> Partition<W> {
             tier.abandon_epoch_range();
         }
         tier.next_end = Some(end);
-        let id = match now.is_compacted {
-            true => {
-                EpochRangeId::in_generation(now.epoch, tier.uploaded_generation().number, random)
-            }
-            false => EpochRangeId { epoch: now.epoch, number: random },
+        let id = if now.is_compacted {
+            EpochRangeId::in_generation(now.epoch, tier.uploaded_generation().number, random)
+        } else {
+            EpochRangeId { epoch: now.epoch, number: random }
         };
         Some(tier.epoch_range.get_or_insert(EpochRange { id, first: now.from, end: now.from }).id)
     }
@@ -429,18 +433,18 @@ impl<W: Waiter> Partition<W> {
         // The remote segments have the records that the oldest segments keep from before the local start.
         let local = self.log.segment_ages().filter(move |it| !has_history || it.end > local_start);
         // The size of the rest is an estimate, which must not make retention delete more.
-        let local = local.map(move |it| match has_history && it.live_bytes < it.bytes {
-            true => SegmentAge { bytes: 0, ..it },
-            false => it,
+        let local = local.map(move |it| {
+            if has_history && it.live_bytes < it.bytes { SegmentAge { bytes: 0, ..it } } else { it }
         });
         self.tier().into_iter().flat_map(move |tier| tier.history(local_start)).chain(local)
     }
 
     /// Returns the size of the whole log, in which each record counts at most once. With a history, this blocks likewise.
     pub fn size_bytes(&self) -> u64 {
-        match self.offsets().start < self.log.start_offset() {
-            true => self.segment_ages().map(|it| it.bytes).sum(),
-            false => self.log.size_bytes(),
+        if self.offsets().start < self.log.start_offset() {
+            self.segment_ages().map(|it| it.bytes).sum()
+        } else {
+            self.log.size_bytes()
         }
     }
 

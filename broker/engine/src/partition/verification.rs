@@ -79,10 +79,11 @@ impl Comparison<'_> {
             (UnverifiedReason::Damage, 0) | (UnverifiedReason::Unsynced, _) => false,
             _ => true,
         };
-        let is_trusted = match is_complete {
-            true => has_caught_up || (is_longest && are_enough),
+        let is_trusted = if is_complete {
+            has_caught_up || (is_longest && are_enough)
+        } else {
             // It must prove its progress to the leader anyway (KIP-903), unless that progress predates the damage.
-            false => has_caught_up || unverified_reason != UnverifiedReason::Damage,
+            has_caught_up || unverified_reason != UnverifiedReason::Damage
         };
         if is_trusted { VerificationStep::Trust } else { VerificationStep::Wait }
     }

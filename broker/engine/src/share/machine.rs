@@ -194,9 +194,10 @@ impl Coordinator {
         }
         let mut state = State { leader_epoch, ..known.clone() };
         state.merge(start_offset, &state_batches);
-        match state.ranges.len() <= RANGES_MAX || state.batches().len() <= RANGES_MAX {
-            true => Ok(state.snapshot(key, now)),
-            false => Err(ErrorCode::InvalidRequest),
+        if state.ranges.len() <= RANGES_MAX || state.batches().len() <= RANGES_MAX {
+            Ok(state.snapshot(key, now))
+        } else {
+            Err(ErrorCode::InvalidRequest)
         }
     }
 

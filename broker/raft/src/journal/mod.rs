@@ -243,9 +243,10 @@ impl Journal {
 
     /// Returns an error if the journal no longer accepts records.
     pub(crate) fn check(&self) -> io::Result<()> {
-        match self.failed {
-            true => Err(io::Error::other("the metadata log has failed and accepts no more writes")),
-            false => Ok(()),
+        if self.failed {
+            Err(io::Error::other("the metadata log has failed and accepts no more writes"))
+        } else {
+            Ok(())
         }
     }
 

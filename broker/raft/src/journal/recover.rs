@@ -119,18 +119,20 @@ struct SegmentFile {
 impl SegmentFile {
     /// Checks a segment that has a successor. It was durable before the next one was created.
     fn check_full(&self, end: usize) -> Result<(), OpenError> {
-        match is_zero(&self.bytes[end..]) {
-            true => Ok(()),
-            false => Err(self.damaged(end, "unreadable frame before the last segment")),
+        if is_zero(&self.bytes[end..]) {
+            Ok(())
+        } else {
+            Err(self.damaged(end, "unreadable frame before the last segment"))
         }
     }
 
     /// Checks that the unreadable data at the end of the last segment was never durable.
     fn check_torn(&self, end: usize, sequence: u64) -> Result<(), OpenError> {
         let mut later = Frame::find_all(&self.bytes[end..]);
-        match later.any(|frame| frame.synced > sequence) {
-            true => Err(self.damaged(end, "unreadable frame that was already synced")),
-            false => Ok(()),
+        if later.any(|frame| frame.synced > sequence) {
+            Err(self.damaged(end, "unreadable frame that was already synced"))
+        } else {
+            Ok(())
         }
     }
 

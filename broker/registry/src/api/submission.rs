@@ -53,9 +53,10 @@ impl Submission {
 }
 
 pub(super) fn require_valid_rules(rules: Option<&RuleSet>) -> Outcome<()> {
-    match rules.is_none_or(RuleSet::has_valid_names) {
-        true => Ok(()),
-        false => Err(Code::InvalidRules.because("Each rule needs a name of its own")),
+    if rules.is_none_or(RuleSet::has_valid_names) {
+        Ok(())
+    } else {
+        Err(Code::InvalidRules.because("Each rule needs a name of its own"))
     }
 }
 

@@ -85,9 +85,12 @@ impl Catalog {
 
     /// Returns the versions of all subjects that begin with `prefix`, sorted by place.
     pub(crate) fn versions_below(&self, prefix: &str) -> impl Iterator<Item = &Version> {
-        let found = self.versions.range(move |place| match place.subject.starts_with(prefix) {
-            true => std::cmp::Ordering::Equal,
-            false => (*place.subject).cmp(prefix),
+        let found = self.versions.range(move |place| {
+            if place.subject.starts_with(prefix) {
+                std::cmp::Ordering::Equal
+            } else {
+                (*place.subject).cmp(prefix)
+            }
         });
         found.map(|(_, it)| &**it)
     }

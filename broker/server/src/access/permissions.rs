@@ -185,10 +185,12 @@ impl Permissions {
 
     /// Like [`Self::may_see`], for describing a topic that is given by name, by id, or both.
     pub(crate) fn may_see_topic(&self, name: &str, id: Uuid) -> bool {
-        let check = |name: &str| match self.may_see(Operation::Describe, ResourceType::Topic, name)
-        {
-            true => Ok(()),
-            false => Err(Denial::Unauthorized(Operation::Describe, ResourceType::Topic)),
+        let check = |name: &str| {
+            if self.may_see(Operation::Describe, ResourceType::Topic, name) {
+                Ok(())
+            } else {
+                Err(Denial::Unauthorized(Operation::Describe, ResourceType::Topic))
+            }
         };
         self.for_topic(name, id, check).is_ok()
     }

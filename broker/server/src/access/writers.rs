@@ -130,9 +130,10 @@ impl Written {
         }
         self.writers.retain(|_, (writer, _)| {
             let rhythm = writer.read(now);
-            let kept_ms = match is_steady(&rhythm) {
-                true => SILENCE_REPORTED_MS_MAX,
-                false => KEPT_FOR.as_millis() as i64,
+            let kept_ms = if is_steady(&rhythm) {
+                SILENCE_REPORTED_MS_MAX
+            } else {
+                KEPT_FOR.as_millis() as i64
             };
             rhythm.idle_ms < kept_ms
         });

@@ -17,9 +17,10 @@ where
     let refused: Vec<Option<ApiError>> =
         requested.iter().map(|one| one.as_ref().err().cloned()).collect();
     let left: Vec<T> = requested.into_iter().flatten().collect();
-    let decided = match left.is_empty() {
-        true => Ok(Vec::new()),
-        false => broker.controller.submit(to_request(left)).await,
+    let decided = if left.is_empty() {
+        Ok(Vec::new())
+    } else {
+        broker.controller.submit(to_request(left)).await
     };
     let mut decided = decided.map(Vec::into_iter).map_err(ApiError::from);
     let outcome = |refused| match (refused, &mut decided) {

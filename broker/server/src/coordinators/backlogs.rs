@@ -252,9 +252,10 @@ impl PartitionHistory {
         is_waiting: bool,
         now: i64,
     ) -> i64 {
-        let lost = match at.is_committed {
-            true => (start.get() - at.committed.max(self.counted_to).get()).max(0),
-            false => 0,
+        let lost = if at.is_committed {
+            (start.get() - at.committed.max(self.counted_to).get()).max(0)
+        } else {
+            0
         };
         let progress = (at.next(), at.finished);
         let before = Some(*self).filter(|before| before.progress == progress);
@@ -266,9 +267,10 @@ impl PartitionHistory {
             progress,
             blocker,
             waiting_since: is_waiting.then_some(since.unwrap_or(now)),
-            counted_to: match is_waiting {
-                true => before.map_or(start, |it| it.counted_to.max(start)),
-                false => end,
+            counted_to: if is_waiting {
+                before.map_or(start, |it| it.counted_to.max(start))
+            } else {
+                end
             },
             is_in_gap: start > at.committed && (lost > 0 || before.is_some_and(|it| it.is_in_gap)),
         };

@@ -78,9 +78,10 @@ fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     let roles = config.node.process_roles;
     let is_alone = roles.broker && roles.controller && cluster.controllers().count() <= 1;
     let is_for_nodes = listener.for_controllers || listener.name == cluster.inter_broker;
-    let (peers, severity) = match is_for_nodes && !is_alone {
-        true => ("other nodes cannot", Severity::Error),
-        false => ("clients may be unable to", Severity::Warning),
+    let (peers, severity) = if is_for_nodes && !is_alone {
+        ("other nodes cannot", Severity::Error)
+    } else {
+        ("clients may be unable to", Severity::Warning)
     };
     let what = format!("{peers} connect to the listener {} at {host}", listener.name);
     let remedy = format!("Use a certificate whose subjectAltName contains {host}");

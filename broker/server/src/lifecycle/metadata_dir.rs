@@ -45,9 +45,10 @@ impl MetadataDir {
             cluster_id: config.node.cluster_id.as_deref().and_then(ClusterId::new),
             fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
         };
-        let own = match log_dirs.iter().any(|dir| is_same(dir, &path)) {
-            true => None,
-            false => Some(LogDir::open(disk, &path, &owner())?),
+        let own = if log_dirs.iter().any(|dir| is_same(dir, &path)) {
+            None
+        } else {
+            Some(LogDir::open(disk, &path, &owner())?)
         };
         let doing = "read the adopted metadata";
         let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };

@@ -112,9 +112,10 @@ impl Reconciler {
             }
             let dirs = &self.broker.partitions.dirs;
             let was_closed = dirs[log_dir].store.last_shutdown().is_clean();
-            let unverified_reason = match was_closed && log.suspect_from().is_none() {
-                true => dirs[log_dir].are_starts_damaged().then_some(UnverifiedReason::Crash),
-                false => Some(why_unverified(&log)),
+            let unverified_reason = if was_closed && log.suspect_from().is_none() {
+                dirs[log_dir].are_starts_damaged().then_some(UnverifiedReason::Crash)
+            } else {
+                Some(why_unverified(&log))
             };
             let opened = Partition::new(partition, topic_id, log);
             let opened = opened.with_high_watermark(high_watermark);

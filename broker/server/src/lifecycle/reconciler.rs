@@ -174,9 +174,10 @@ impl Reconciler {
         if !self.failures.is_empty() {
             self.open_again(image);
         }
-        let mut actions = match is_review {
-            true => reconcile::plan(self.broker.node_id, &self.local, image),
-            false => reconcile::plan_changed(self.broker.node_id, &self.local, image, &diff),
+        let mut actions = if is_review {
+            reconcile::plan(self.broker.node_id, &self.local, image)
+        } else {
+            reconcile::plan_changed(self.broker.node_id, &self.local, image, &diff)
         };
         actions.extend(resized);
         actions

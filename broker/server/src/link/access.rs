@@ -58,9 +58,10 @@ pub(super) struct Names<'a> {
 impl Names<'_> {
     /// Returns patterns that match what `pattern` matches inside the link, and nothing outside it.
     pub(super) fn narrowed(&self, pattern: &ResourcePattern) -> Vec<ResourcePattern> {
-        let is_contained = match is_literal(pattern) {
-            true => self.selection.has(&pattern.name),
-            false => self.selection.is_open_ended(),
+        let is_contained = if is_literal(pattern) {
+            self.selection.has(&pattern.name)
+        } else {
+            self.selection.is_open_ended()
         };
         if is_contained && !self.outside.iter().any(|name| matches(pattern, name)) {
             return vec![pattern.clone()];

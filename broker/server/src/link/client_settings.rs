@@ -29,9 +29,10 @@ pub(crate) fn seal(
     let used = Settings::of_java(Kind::Cluster, all.iter()).map_err(|error| error.to_string())?;
     let sealed = all.iter().filter(|(key, _)| used.get(key).is_some()).map(|(key, value)| {
         check_location(key)?;
-        let value = match Settings::is_secret(key) {
-            true => encrypt(strong(key, config)?, random.uuid().into_bytes(), key, value),
-            false => value.to_owned(),
+        let value = if Settings::is_secret(key) {
+            encrypt(strong(key, config)?, random.uuid().into_bytes(), key, value)
+        } else {
+            value.to_owned()
         };
         Ok(LinkSetting { key: key.to_owned(), value })
     });
@@ -48,9 +49,10 @@ pub(super) fn open(stored: &[LinkSetting], config: &BrokerConfig) -> Result<Sett
                  secrets again with `sapwood link update`"
             )
         };
-        let value = match Settings::is_secret(key) {
-            true => decrypt(encoder_secret(key, config)?, key, value).ok_or_else(undecryptable)?,
-            false => value.clone(),
+        let value = if Settings::is_secret(key) {
+            decrypt(encoder_secret(key, config)?, key, value).ok_or_else(undecryptable)?
+        } else {
+            value.clone()
         };
         settings.set(key, &value).map_err(|error| error.to_string())?;
     }

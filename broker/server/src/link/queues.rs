@@ -87,9 +87,10 @@ struct CopiedSettings {
 
 impl CopiedSettings {
     fn check_complete(&self) -> Result<(), Failure> {
-        match self.withheld.is_empty() {
-            true => Ok(()),
-            false => Err(Failure::Delegating(self.withheld.join(" and "))),
+        if self.withheld.is_empty() {
+            Ok(())
+        } else {
+            Err(Failure::Delegating(self.withheld.join(" and ")))
         }
     }
 }

@@ -33,9 +33,10 @@ pub(crate) fn produce_rules(
         compression,
         max_unpacked_record_size: topic.max_decompressed_message_bytes,
         // Compaction holds all records of a batch in memory, and recompression may do so too.
-        unpacked_len_max: match topic.cleanup_policy.compact || compression.is_some() {
-            true => unpacking.held_len_max(),
-            false => unpacking.batch_len_max(),
+        unpacked_len_max: if topic.cleanup_policy.compact || compression.is_some() {
+            unpacking.held_len_max()
+        } else {
+            unpacking.batch_len_max()
         },
         now,
     }
@@ -73,9 +74,10 @@ pub(crate) struct LogSettings {
 impl LogSettings {
     pub(crate) fn of(topic: &TopicConfig) -> Self {
         // A record is not compacted until its segment has been rolled.
-        let segment_ms = match topic.cleanup_policy.compact {
-            true => topic.segment_ms.min(topic.max_compaction_lag_ms),
-            false => topic.segment_ms,
+        let segment_ms = if topic.cleanup_policy.compact {
+            topic.segment_ms.min(topic.max_compaction_lag_ms)
+        } else {
+            topic.segment_ms
         };
         // Only whole segments leave the disk, so a short tail needs small ones. A batch must still fit.
         let LocalRetention { ms, bytes } = local_retention(topic).unwrap_or_default();

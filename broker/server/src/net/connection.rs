@@ -252,10 +252,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Charges this many bytes besides the requests in flight. If it returns `false`, either headroom or the end of those requests wakes `cx`.
     fn poll_headroom(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         let bytes = bytes + self.in_flight.request_bytes();
-        let has_headroom = match self.is_busy() {
+        let has_headroom = if self.is_busy() {
             // Even a small request must wait, because its handler may add a large cost afterwards.
-            true => !self.memory.is_contended() && self.memory.try_grow(bytes, &*self.requests),
-            false => self.memory.poll_grow(bytes, &*self.requests, cx),
+            !self.memory.is_contended() && self.memory.try_grow(bytes, &*self.requests)
+        } else {
+            self.memory.poll_grow(bytes, &*self.requests, cx)
         };
         if !has_headroom {
             self.memory.record_pause();

@@ -114,10 +114,11 @@ impl Peers {
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
     pub(crate) fn date(&self) -> TimestampMs {
-        match self.clock_check.may_correct() {
-            true => self.clock_check.correct(self.clock.now()).wall,
+        if self.clock_check.may_correct() {
+            self.clock_check.correct(self.clock.now()).wall
+        } else {
             // This spares each append a reading of the monotonic clock.
-            false => self.clock.wall(),
+            self.clock.wall()
         }
     }
 

@@ -59,9 +59,10 @@ pub(super) enum BuildError {
 impl SizeLimits {
     pub(super) fn new(group: &GroupSettings, topic: &TopicConfig) -> Self {
         Self {
-            batch: match topic.max_message_bytes <= topic.segment_bytes {
-                true => ("max.message.bytes", topic.max_message_bytes),
-                false => ("segment.bytes", topic.segment_bytes),
+            batch: if topic.max_message_bytes <= topic.segment_bytes {
+                ("max.message.bytes", topic.max_message_bytes)
+            } else {
+                ("segment.bytes", topic.segment_bytes)
             },
             decompressed: ("max.decompressed.message.bytes", topic.max_decompressed_message_bytes),
             compression: stored_compression(topic),
@@ -77,9 +78,8 @@ impl SizeLimits {
 
     /// Compresses a batch if the topic demands it, or if it does not fit otherwise.
     fn pack(&self, mut batch: BatchBuilder) -> Result<Bytes, BuildError> {
-        let check = |size: usize, limit: Limit| match size <= limit.1 {
-            true => Ok(()),
-            false => Err(BuildError::TooLarge((size, limit))),
+        let check = |size: usize, limit: Limit| {
+            if size <= limit.1 { Ok(()) } else { Err(BuildError::TooLarge((size, limit))) }
         };
         let size = batch.size_in_bytes();
         let needed = if size <= self.batch.1 { Compression::None } else { Compression::Zstd };

@@ -215,11 +215,10 @@ impl Fetcher {
                     Err(why) => {
                         let partition = &hosted.id;
                         let leader = self.source.leader;
-                        match errors == ERRORS_TOLERATED {
-                            true => {
-                                warn!(%partition, %leader, why, "cannot replicate a partition; retrying")
-                            }
-                            false => debug!(%partition, %leader, why, "cannot replicate"),
+                        if errors == ERRORS_TOLERATED {
+                            warn!(%partition, %leader, why, "cannot replicate a partition; retrying")
+                        } else {
+                            debug!(%partition, %leader, why, "cannot replicate")
                         }
                         session.errors.insert(key, errors);
                         let pause = PAUSE_MIN.saturating_mul(2_u32.saturating_pow(errors - 1));

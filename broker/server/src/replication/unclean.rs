@@ -29,9 +29,10 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     let mut must_recheck = true;
     loop {
-        let changed = match must_recheck {
-            true => timeout(RECHECK_INTERVAL, images.changed()).await.unwrap_or(Ok(())),
-            false => images.changed().await,
+        let changed = if must_recheck {
+            timeout(RECHECK_INTERVAL, images.changed()).await.unwrap_or(Ok(()))
+        } else {
+            images.changed().await
         };
         if changed.is_err() {
             return;

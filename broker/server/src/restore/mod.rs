@@ -215,9 +215,10 @@ impl Restore<'_> {
         let me = self.config.cluster.node_id;
         let brokers = &self.request.to.brokers;
         let is_listed = brokers.iter().any(|(id, _)| *id == me);
-        match !brokers.is_empty() && is_listed == self.config.node.process_roles.broker {
-            true => Ok(()),
-            false => Err(RestoreError::Brokers(me)),
+        if !brokers.is_empty() && is_listed == self.config.node.process_roles.broker {
+            Ok(())
+        } else {
+            Err(RestoreError::Brokers(me))
         }
     }
 

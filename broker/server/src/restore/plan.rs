@@ -84,9 +84,10 @@ impl Plan {
             });
         }
         slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
-        let (remote_segments, mut missing) = match needs_remote_segments(log, downloads) {
-            true => (source.remote_segments(log.partition), source.missing_remote_segments(log)),
-            false => Default::default(),
+        let (remote_segments, mut missing) = if needs_remote_segments(log, downloads) {
+            (source.remote_segments(log.partition), source.missing_remote_segments(log))
+        } else {
+            Default::default()
         };
         missing.extend(gaps(
             log.incremental_start..log.end,

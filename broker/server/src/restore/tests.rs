@@ -63,9 +63,10 @@ impl Memory {
     ) -> BoxFuture<'static, Result<T, StoreError>> {
         let mut requests = self.requests.lock();
         requests.push(request);
-        let result = match self.is_flaky && requests.len() % 2 == 1 {
-            true => Err(StoreError { kind: StoreErrorKind::Unavailable, message: "busy".into() }),
-            false => Ok(perform(&mut self.objects.lock())),
+        let result = if self.is_flaky && requests.len() % 2 == 1 {
+            Err(StoreError { kind: StoreErrorKind::Unavailable, message: "busy".into() })
+        } else {
+            Ok(perform(&mut self.objects.lock()))
         };
         ready(result).boxed()
     }

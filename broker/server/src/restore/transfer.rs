@@ -221,9 +221,10 @@ impl Step {
         if let Some(gap) = cursor.damage.first().filter(|_| !accepts_loss) {
             return Err(RestoreError::Incomplete(gap.description.clone()));
         }
-        match self.chunks.end < task.plan.chunks.len() {
-            true => Ok(Advance::Paused(cursor)),
-            false => Ok(Advance::Finished(Box::new(cursor.finish(site, task)?))),
+        if self.chunks.end < task.plan.chunks.len() {
+            Ok(Advance::Paused(cursor))
+        } else {
+            Ok(Advance::Finished(Box::new(cursor.finish(site, task)?)))
         }
     }
 }

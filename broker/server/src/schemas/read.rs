@@ -51,9 +51,10 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
         let from = found.unwrap_or(partition.offsets().start);
         (leader.epoch(), found, from..leader.acknowledged())
     };
-    let (batches, next) = match wanted.is_empty() {
-        true => (Bytes::new(), wanted.start),
-        false => load(broker, &hosted, wanted.clone()).await?,
+    let (batches, next) = if wanted.is_empty() {
+        (Bytes::new(), wanted.start)
+    } else {
+        load(broker, &hosted, wanted.clone()).await?
     };
     // The image is never older than the partition's role.
     let image = broker.image();

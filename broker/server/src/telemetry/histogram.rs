@@ -54,10 +54,11 @@ pub fn quantile(cumulative: &[(f64, u64)], part: f64) -> f64 {
     for &(bound, count) in cumulative {
         let count = count as f64;
         if total > 0.0 && count >= rank && count > below.1 {
-            return match bound.is_infinite() {
+            return if bound.is_infinite() {
                 // There is no upper bound to interpolate with.
-                true => below.0,
-                false => below.0 + (bound - below.0) * (rank - below.1) / (count - below.1),
+                below.0
+            } else {
+                below.0 + (bound - below.0) * (rank - below.1) / (count - below.1)
             };
         }
         below = (bound, count);

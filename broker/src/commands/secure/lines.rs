@@ -101,9 +101,12 @@ impl<'a> ClusterSettings<'a> {
         let port = self.port;
         let controllers = self.port + 1;
         let is_controller = node <= self.hosts.len();
-        let listeners = |host: &str| match is_controller {
-            true => format!("SASL_SSL://{host}:{port},CONTROLLER://{host}:{controllers}"),
-            false => format!("SASL_SSL://{host}:{port}"),
+        let listeners = |host: &str| {
+            if is_controller {
+                format!("SASL_SSL://{host}:{port},CONTROLLER://{host}:{controllers}")
+            } else {
+                format!("SASL_SSL://{host}:{port}")
+            }
         };
         // Without a host, the broker listens on all IPv4 interfaces.
         let all = if host.contains(':') { "[::]" } else { "" };

@@ -85,9 +85,10 @@ impl Secure {
             if self.renew {
                 return Ok(out.write_all(renewal::renew(&files, &hosts)?.as_bytes())?);
             }
-            match files.dir.join(ADMIN).exists() {
-                false => self.create_cluster(&files, hosts, out),
-                true => extend(&files, hosts, out),
+            if files.dir.join(ADMIN).exists() {
+                extend(&files, hosts, out)
+            } else {
+                self.create_cluster(&files, hosts, out)
             }
         })
     }

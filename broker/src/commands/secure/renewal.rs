@@ -77,9 +77,10 @@ fn add(files: &Files, has_next: bool) -> Result<(), Failure> {
         files.replace(NEXT_KEY, &authority.key(), Readers::Owner)?;
     }
     let next = files.authority(NEXT_KEY)?;
-    match next.is_in(&trusted) {
-        true => trust(files, &trusted),
-        false => trust(files, &format!("{}\n{}", trusted.trim_end(), next.certificate())),
+    if next.is_in(&trusted) {
+        trust(files, &trusted)
+    } else {
+        trust(files, &format!("{}\n{}", trusted.trim_end(), next.certificate()))
     }
 }
 

@@ -162,9 +162,10 @@ fn lock(path: &Path, may_create: bool) -> Result<Option<AnyFile>, OpenError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file.map_err(failed)?,
     };
-    match file.try_lock().map_err(failed)? {
-        true => Ok(Some(file)),
-        false => Err(OpenError::Locked { path: path.into() }),
+    if file.try_lock().map_err(failed)? {
+        Ok(Some(file))
+    } else {
+        Err(OpenError::Locked { path: path.into() })
     }
 }
 

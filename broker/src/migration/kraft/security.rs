@@ -63,9 +63,10 @@ impl Security {
             (part.entity_type.as_str().to_owned(), name.unwrap_or(EntityName::Default))
         });
         let key: (Parts, String) = (parts.collect(), record.key.as_str().into());
-        match record.remove {
-            true => self.quotas.remove(&key),
-            false => self.quotas.insert(key, Quota::new(record.value.get())),
+        if record.remove {
+            self.quotas.remove(&key)
+        } else {
+            self.quotas.insert(key, Quota::new(record.value.get()))
         };
     }
 

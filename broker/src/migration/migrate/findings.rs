@@ -116,9 +116,10 @@ fn link(source: &Source) -> Vec<Finding> {
         findings.push(Finding::new(Impact::Obstacle, "release", detail).advise("Upgrade Kafka"));
     }
     if let Some(users) = source.users.filter(|users| *users > 0) {
-        let advice = match source.uses_zookeeper() {
-            true => "Create them again with `sapwood user create`",
-            false => "Import them with `sapwood link users`, or create them again",
+        let advice = if source.uses_zookeeper() {
+            "Create them again with `sapwood user create`"
+        } else {
+            "Import them with `sapwood link users`, or create them again"
         };
         let detail = "no API reveals SCRAM credentials, so the link cannot copy them";
         findings.push(Finding::new(Impact::Action, counted(users, "user"), detail).advise(advice));

@@ -37,10 +37,8 @@ impl<'a> Report<'a> {
         let is_possible = |method: &Method| obstacle(source, *method).is_none();
         let recommended = || Method::ALL.into_iter().find(is_possible);
         let method = wanted.or_else(recommended).unwrap_or(Method::Link);
-        let steps = match is_possible(&method) {
-            true => steps::of(source, method, endpoints),
-            false => Vec::new(),
-        };
+        let steps =
+            if is_possible(&method) { steps::of(source, method, endpoints) } else { Vec::new() };
         Self { source, method, findings: findings::of(source, method), steps }
     }
 

@@ -95,9 +95,10 @@ fn default_brokers(config: &BrokerConfig) -> Result<Vec<Broker>, Failure> {
 fn parse_id(text: &str) -> Result<String, &'static str> {
     // The id becomes a part of the keys in the store.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => Ok(text.to_owned()),
-        false => Err("expected letters, digits, - and _"),
+    if !text.is_empty() && text.chars().all(is_plain) {
+        Ok(text.to_owned())
+    } else {
+        Err("expected letters, digits, - and _")
     }
 }
 

@@ -106,9 +106,10 @@ impl Restore {
         if is_superseded {
             return Err(not_restored(&RestoreError::Superseded(to.cluster_id)));
         }
-        let verdict = match self.accept_loss {
-            true => Ok(()),
-            false => Box::pin(self.choice.require_complete(&node, &to, &choice)).await,
+        let verdict = if self.accept_loss {
+            Ok(())
+        } else {
+            Box::pin(self.choice.require_complete(&node, &to, &choice)).await
         };
         let request = Request {
             backup: choice.name.clone(),
@@ -116,10 +117,8 @@ impl Restore {
             accepts_loss: self.accept_loss,
             downloads: self.download,
         };
-        let outcome = match verdict.is_ok() && !is_dry_run {
-            true => Some(node.restore(&request).await?),
-            false => None,
-        };
+        let outcome =
+            if verdict.is_ok() && !is_dry_run { Some(node.restore(&request).await?) } else { None };
         let report = Report {
             ok: verdict.is_ok(),
             choice: &choice,

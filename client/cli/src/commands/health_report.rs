@@ -100,9 +100,10 @@ impl Collected {
 
     /// Describes pipelines that have no problem.
     pub(super) fn summary(&self) -> String {
-        match self.is_unsupported {
-            true => "Its pipelines are not checked, because that needs Sapwood.".into(),
-            false => self.facts.summary(),
+        if self.is_unsupported {
+            "Its pipelines are not checked, because that needs Sapwood.".into()
+        } else {
+            self.facts.summary()
         }
     }
 

@@ -240,9 +240,10 @@ impl Show {
         };
         let mut settings = Listing::new(SETTINGS);
         for (key, value) in &profile.settings {
-            let cell = match Settings::is_secret(key) {
-                true => Cell::shown(None::<&str>, "(secret)"),
-                false => Cell::setting(key, Some(value)),
+            let cell = if Settings::is_secret(key) {
+                Cell::shown(None::<&str>, "(secret)")
+            } else {
+                Cell::setting(key, Some(value))
             };
             settings.row([key.as_str().into(), cell]);
         }
@@ -304,8 +305,9 @@ impl Delete {
 /// Validates the name of a profile, which must not need quotes in a shell.
 fn name(text: &str) -> Result<String, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => Ok(text.to_owned()),
-        false => Err("use letters, digits, '-', '_' and '.'".into()),
+    if !text.is_empty() && text.chars().all(is_plain) {
+        Ok(text.to_owned())
+    } else {
+        Err("use letters, digits, '-', '_' and '.'".into())
     }
 }

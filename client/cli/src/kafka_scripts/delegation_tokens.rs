@@ -193,11 +193,10 @@ async fn expire(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Res
 
 async fn describe(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     let owners = principals(parsed, OWNER_PRINCIPAL)?;
-    output.line(match owners.is_empty() {
-        true => "Calling describe token operation for current user.".to_owned(),
-        false => {
-            format!("Calling describe token operation for owners: [{}]", owners.join(", "))
-        }
+    output.line(if owners.is_empty() {
+        "Calling describe token operation for current user.".to_owned()
+    } else {
+        format!("Calling describe token operation for owners: [{}]", owners.join(", "))
     });
     client.reach_wrapped("describeDelegationToken", output).await?;
     let tokens = client.admin.describe_tokens(&owners).await.map_err(JavaException::wrapped)?;

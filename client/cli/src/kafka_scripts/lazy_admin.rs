@@ -133,9 +133,10 @@ impl LazyAdmin {
     /// Checks that a node responds, and that it is a broker or a controller as expected.
     async fn probe(&self) -> Result<(), Error> {
         let cluster = self.admin.cluster();
-        match cluster.view().brokers.is_empty() {
-            true => cluster.refresh(TopicSelection::Brokers).await.map(drop),
-            false => cluster.any().await.map(drop),
+        if cluster.view().brokers.is_empty() {
+            cluster.refresh(TopicSelection::Brokers).await.map(drop)
+        } else {
+            cluster.any().await.map(drop)
         }
     }
 }
@@ -160,9 +161,10 @@ pub fn check_servers(servers: &str) -> Result<(), String> {
         let port = server.trim().rsplit_once(':').map(|(_, port)| port);
         port.is_some_and(|port| !port.is_empty() && port.bytes().all(|c| c.is_ascii_digit()))
     };
-    match servers.split(',').all(has_port) {
-        true => Ok(()),
-        false => Err("Please provide valid host:port like host1:9091,host2:9092\n".into()),
+    if servers.split(',').all(has_port) {
+        Ok(())
+    } else {
+        Err("Please provide valid host:port like host1:9091,host2:9092\n".into())
     }
 }
 

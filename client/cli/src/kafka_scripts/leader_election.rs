@@ -165,9 +165,10 @@ fn listed(text: &str) -> Result<Vec<TopicPartition>, JavaException> {
     let partitions = json::array(list).and_then(|list| list.iter().map(json::partition).collect());
     let partitions: Vec<TopicPartition> = partitions.map_err(JavaException::in_runtime)?;
     let repeated = duplicates(&partitions, partition_hash);
-    match repeated.is_empty() {
-        true => Ok(partitions),
-        false => Err(wrong(&format!("contains duplicate partitions: [{}]", join(&repeated, ", ")))),
+    if repeated.is_empty() {
+        Ok(partitions)
+    } else {
+        Err(wrong(&format!("contains duplicate partitions: [{}]", join(&repeated, ", "))))
     }
 }
 

@@ -210,17 +210,19 @@ async fn add(
     output: &mut Output,
 ) -> Result<(), JavaException> {
     let NewVoter { voter, endpoints } = NewVoter::read(config)?;
-    let done = match parsed.has(&DRY_RUN) {
-        true => "DRY RUN of adding",
-        false => {
-            client.reach_wrapped("addRaftVoter", output).await?;
-            client.admin.add_voter(&voter, &endpoints).await.map_err(JavaException::wrapped)?;
-            "Added"
-        }
+    let done = if parsed.has(&DRY_RUN) {
+        "DRY RUN of adding"
+    } else {
+        client.reach_wrapped("addRaftVoter", output).await?;
+        client.admin.add_voter(&voter, &endpoints).await.map_err(JavaException::wrapped)?;
+        "Added"
     };
-    let endpoints = endpoints.iter().map(|(name, host, port)| match host.contains(':') {
-        true => format!("{name}://[{host}]:{port}"),
-        false => format!("{name}://{host}:{port}"),
+    let endpoints = endpoints.iter().map(|(name, host, port)| {
+        if host.contains(':') {
+            format!("{name}://[{host}]:{port}")
+        } else {
+            format!("{name}://{host}:{port}")
+        }
     });
     let endpoints = endpoints.collect::<Vec<_>>().join(", ");
     let id = BASE64_URL_SAFE_NO_PAD.encode(voter.directory);
@@ -247,14 +249,13 @@ async fn remove(
             "Failed to parse --controller-directory-id: {why}"
         )));
     };
-    let done = match parsed.has(&DRY_RUN) {
-        true => "DRY RUN of removing",
-        false => {
-            let voter = RaftVoter { node: NodeId(id), directory: its_directory };
-            client.reach_wrapped("removeRaftVoter", output).await?;
-            client.admin.remove_voter(&voter).await.map_err(JavaException::wrapped)?;
-            "Removed"
-        }
+    let done = if parsed.has(&DRY_RUN) {
+        "DRY RUN of removing"
+    } else {
+        let voter = RaftVoter { node: NodeId(id), directory: its_directory };
+        client.reach_wrapped("removeRaftVoter", output).await?;
+        client.admin.remove_voter(&voter).await.map_err(JavaException::wrapped)?;
+        "Removed"
     };
     output.line(format!("{done} KRaft controller {id} with directory id {directory}"));
     Ok(())

@@ -87,9 +87,8 @@ fn registered(stream: &mut TcpStream, ids: &str) -> io::Result<String> {
         let Some(node) = read(stream, op::GET_DATA, &format!("{ids}/{id}"))? else { continue };
         let data = Reader(&node).buffer().map_err(io::Error::other)?.unwrap_or_default();
         let Registration { host, port } = serde_json::from_slice(data)?;
-        brokers.extend(host.map(|host| match host.contains(':') {
-            true => format!("[{host}]:{port}"),
-            false => format!("{host}:{port}"),
+        brokers.extend(host.map(|host| {
+            if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
         }));
     }
     if brokers.is_empty() {

@@ -40,9 +40,10 @@ impl Name {
             "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map",
             "union", "record", "enum", "fixed",
         ];
-        match self.namespace() == namespace && !TYPES.contains(&self.short()) {
-            true => self.short(),
-            false => self.full(),
+        if self.namespace() == namespace && !TYPES.contains(&self.short()) {
+            self.short()
+        } else {
+            self.full()
         }
     }
 }

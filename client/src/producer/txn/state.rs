@@ -233,12 +233,11 @@ impl Transaction {
 /// Converts an error into one that is not retriable, since the transaction can only be aborted. A caller that got a
 /// retriable error, such as a timeout, would retry the commit forever.
 fn non_retriable(error: &Error) -> Error {
-    match error.is_retriable() {
-        true => {
-            let why = error.to_string();
-            Error::refused("commit the transaction", ErrorCode::TransactionAbortable, Some(&why))
-        }
-        false => error.clone(),
+    if error.is_retriable() {
+        let why = error.to_string();
+        Error::refused("commit the transaction", ErrorCode::TransactionAbortable, Some(&why))
+    } else {
+        error.clone()
     }
 }
 

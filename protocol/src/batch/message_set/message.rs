@@ -116,10 +116,8 @@ impl<'a> Message<'a> {
             return Err(INVALID_LENGTH);
         }
         let compression = compression.ok_or("its compression codec is unknown")?;
-        let timestamp_type = match is_append_time {
-            true => TimestampType::LogAppendTime,
-            false => TimestampType::CreateTime,
-        };
+        let timestamp_type =
+            if is_append_time { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
         Ok(Self { offset, format, compression, timestamp_type, timestamp, key, value })
     }
 

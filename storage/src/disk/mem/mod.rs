@@ -219,9 +219,10 @@ impl MemDisk {
     /// Locks the disk for one operation. Fails if the power was cut since this handle was made.
     fn powered(&self) -> io::Result<MutexGuard<'_, World>> {
         let world = self.world();
-        match self.life.is_some_and(|life| life != world.life) || world.changes_left == Some(0) {
-            true => Err(io::Error::other("the power is off")),
-            false => Ok(world),
+        if self.life.is_some_and(|life| life != world.life) || world.changes_left == Some(0) {
+            Err(io::Error::other("the power is off"))
+        } else {
+            Ok(world)
         }
     }
 }
@@ -279,9 +280,10 @@ impl World {
     }
 
     fn check_descriptors(&mut self) -> io::Result<()> {
-        match self.fails(Fault::Open) {
-            true => Err(io::Error::from_raw_os_error(libc::EMFILE)),
-            false => Ok(()),
+        if self.fails(Fault::Open) {
+            Err(io::Error::from_raw_os_error(libc::EMFILE))
+        } else {
+            Ok(())
         }
     }
 }
@@ -355,9 +357,10 @@ impl Disk for MemDisk {
     fn remove_dir(&self, path: &Path) -> io::Result<()> {
         let mut world = self.powered()?;
         world.change();
-        match world.tree.list(path)?.is_empty() {
-            true => world.tree.remove(path),
-            false => Err(io::ErrorKind::DirectoryNotEmpty.into()),
+        if world.tree.list(path)?.is_empty() {
+            world.tree.remove(path)
+        } else {
+            Err(io::ErrorKind::DirectoryNotEmpty.into())
         }
     }
 
@@ -371,9 +374,10 @@ impl Disk for MemDisk {
             world.change();
             world.wait_for(Work::Sync);
             world.has_hung |= world.hung == Some(volume);
-            match world.fails(Fault::SyncDir) || world.is_broken(volume) {
-                true => Err(eio()),
-                false => world.tree.sync_dir(&dir),
+            if world.fails(Fault::SyncDir) || world.is_broken(volume) {
+                Err(eio())
+            } else {
+                world.tree.sync_dir(&dir)
             }
         }))
     }

@@ -111,9 +111,10 @@ impl World {
     }
 
     pub(super) fn check_inodes(&self) -> io::Result<()> {
-        match self.inodes.is_some_and(|most| self.tree.inodes() >= most) {
-            true => Err(io::Error::from_raw_os_error(libc::ENOSPC)),
-            false => Ok(()),
+        if self.inodes.is_some_and(|most| self.tree.inodes() >= most) {
+            Err(io::Error::from_raw_os_error(libc::ENOSPC))
+        } else {
+            Ok(())
         }
     }
 

@@ -126,7 +126,7 @@ pub(super) const FAULTS: &[Mutation] = &[
         fault: "a follower reports unsynced records as synced",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
-        place: "false => «self.log.durable_offset()»,",
+        place: "} else {\n                «self.log.durable_offset()»",
         wrong: "self.log.end_offset()",
     },
     Mutation {

@@ -70,7 +70,7 @@ pub(super) const FAULTS: &[Mutation] = &[
         fault: "one disk purges a deleted topic for all brokers (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/controller/deletions.rs",
-        place: "match «topic.partitions.iter().all(survives)» {",
+        place: "if «topic.partitions.iter().all(survives)» {",
         wrong: "false",
     },
     Mutation {

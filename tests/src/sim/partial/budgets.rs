@@ -97,9 +97,10 @@ async fn disturb(stage: &mut Stage) -> Result<()> {
     let error = stage.rng.random_range(-2..=2) * 86_400_000;
     stage.note(format!("node {id} restarts, and its clock is wrong by {error} ms"));
     stage.node(id).set_clock(error);
-    match stage.rng.random() {
-        true => stage.node(id).die(Crash::PowerCut),
-        false => stage.node(id).stop().await,
+    if stage.rng.random() {
+        stage.node(id).die(Crash::PowerCut)
+    } else {
+        stage.node(id).stop().await
     }
     sleep(Duration::from_secs(stage.rng.random_range(0..12))).await;
     stage.start_stopped().await?;

@@ -213,9 +213,10 @@ async fn spoiled_leader(stage: &mut Stage, original: &Original, is_restored: boo
     let dirs = Vec::from_iter(stage.world.shape.dirs());
     let spoiled = folders(stage, LEADER);
     let leader = stage.node(LEADER);
-    match is_restored {
-        true => dirs.iter().for_each(|dir| leader.disk.restore(dir, leader.backup(dir).as_ref())),
-        false => spoiled.iter().for_each(|folder| leader.disk.restore(folder, None)),
+    if is_restored {
+        dirs.iter().for_each(|dir| leader.disk.restore(dir, leader.backup(dir).as_ref()))
+    } else {
+        spoiled.iter().for_each(|folder| leader.disk.restore(folder, None))
     }
     stage.start_stopped().await?;
     // The others take longer to bring their copies back than an unverified replica waits for them.
@@ -257,9 +258,10 @@ async fn power_cuts(stage: &mut Stage, original: &Original) -> Result<()> {
         }
         for attempt in 0.. {
             let admin = stage.admin();
-            match should_exist {
-                false => drop(timeout(PROMPTLY, admin.delete_topics(&[topic("logs")])).await),
-                true => drop(timeout(PROMPTLY, admin.undelete_topic(original.id, "logs")).await),
+            if should_exist {
+                drop(timeout(PROMPTLY, admin.undelete_topic(original.id, "logs")).await)
+            } else {
+                drop(timeout(PROMPTLY, admin.delete_topics(&[topic("logs")])).await)
             }
             sleep(Duration::from_secs(1)).await;
             stage.crash_all(Crash::PowerCut);

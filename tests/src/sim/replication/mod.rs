@@ -152,9 +152,10 @@ impl World {
         for (id, node) in &mut self.nodes {
             let is_excused = node.has_unreported_loss;
             let acknowledges = node.acknowledged().min(offset(self.acknowledged.len()));
-            let owed = match counted.contains(id) && !is_excused {
-                true => offset(self.acknowledged.len()),
-                false => acknowledges,
+            let owed = if counted.contains(id) && !is_excused {
+                offset(self.acknowledged.len())
+            } else {
+                acknowledges
             };
             let compactable = node.replica.as_ref().map_or(Offset::ZERO, Replica::compactable);
             if compactable > offset(self.acknowledged.len()) {

@@ -13,9 +13,10 @@ pub(super) fn copy(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("the folder").flatten() {
         let from = entry.path();
         let to = to.join(entry.file_name());
-        match from.is_dir() {
-            true => copy(&from, &to),
-            false => drop(fs::copy(from, to).expect("a file is copied")),
+        if from.is_dir() {
+            copy(&from, &to)
+        } else {
+            drop(fs::copy(from, to).expect("a file is copied"))
         }
     }
 }

@@ -189,11 +189,10 @@ pub(super) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(dir).expect("the directory").flatten() {
         let path = entry.path();
-        match path.is_dir() {
-            true => files.extend(contents(&path)),
-            false => {
-                files.insert(path.clone(), fs::read(&path).expect("read the file"));
-            }
+        if path.is_dir() {
+            files.extend(contents(&path))
+        } else {
+            files.insert(path.clone(), fs::read(&path).expect("read the file"));
         }
     }
     files

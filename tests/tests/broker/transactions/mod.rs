@@ -47,12 +47,11 @@ async fn aborts_commits_and_is_fenced(version: i16) {
     {
         bank.begin_transaction().expect("no other transaction is open");
         send(&bank, &coins, value).await.expect("the records are accepted");
-        match commits {
-            true => bank.commit_transaction().await.expect("the commit succeeds"),
-            false => {
-                bank.flush().await;
-                bank.abort_transaction().await.expect("the abort succeeds");
-            }
+        if commits {
+            bank.commit_transaction().await.expect("the commit succeeds")
+        } else {
+            bank.flush().await;
+            bank.abort_transaction().await.expect("the abort succeeds");
         }
     }
     let read = client.read_as(&coins, PARTITIONS, Isolation::ReadCommitted).await;
@@ -71,9 +70,10 @@ async fn aborts_commits_and_is_fenced(version: i16) {
         let offsets = Committed::from([(partition(&coins, 0), place)]);
         bank.begin_transaction().expect("no other transaction is open");
         bank.send_offsets_to_transaction(&offsets, &tellers).await.expect("the offsets");
-        match commits {
-            true => bank.commit_transaction().await.expect("the commit succeeds"),
-            false => bank.abort_transaction().await.expect("the abort succeeds"),
+        if commits {
+            bank.commit_transaction().await.expect("the commit succeeds")
+        } else {
+            bank.abort_transaction().await.expect("the abort succeeds")
         }
     }
     let committed = client.admin().committed_offsets("tellers").await.expect("the offsets");

@@ -41,9 +41,10 @@ fn survives(kills: u32, stops: u32) {
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
         let victim = &mut cluster.brokers[rng.random_range(0..3)];
         let is_killed = turn < kills;
-        match is_killed {
-            true => victim.kill(),
-            false => drop(victim.stop().expect("a clean shutdown")),
+        if is_killed {
+            victim.kill()
+        } else {
+            drop(victim.stop().expect("a clean shutdown"))
         }
         let dead = wait::now();
         // Wait for more records than were in flight when the broker died.

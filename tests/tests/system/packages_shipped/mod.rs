@@ -222,9 +222,8 @@ fn group(name: &str) -> BTreeSet<String> {
     let output = ran("systemd-analyze", analyze.args(["syscall-filter", name]), LIMIT);
     let output = output.expect("a group of system calls");
     let members = output.lines().skip(1).map(str::trim).filter(|line| !line.starts_with('#'));
-    let of = |member: &str| match member.starts_with('@') {
-        true => group(member),
-        false => BTreeSet::from([member.to_owned()]),
+    let of = |member: &str| {
+        if member.starts_with('@') { group(member) } else { BTreeSet::from([member.to_owned()]) }
     };
     members.filter(|member| !member.is_empty()).flat_map(of).collect()
 }

@@ -269,13 +269,12 @@ impl<T> Decided<T> {
 
     /// Returns whether further requests have to wait for the next proposal.
     fn is_full(&self, space_is_short: bool) -> bool {
-        match space_is_short {
-            true => !self.is_empty(),
-            false => {
-                self.pending.len() >= REQUESTS_MAX
-                    || self.items >= items::ITEMS_MAX
-                    || self.entries.is_full()
-            }
+        if space_is_short {
+            !self.is_empty()
+        } else {
+            self.pending.len() >= REQUESTS_MAX
+                || self.items >= items::ITEMS_MAX
+                || self.entries.is_full()
         }
     }
 

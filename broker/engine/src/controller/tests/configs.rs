@@ -40,9 +40,10 @@ impl ConfigRules for Rules {
     }
 
     fn check(&self, _: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
-        match values.contains_key("this") && values.contains_key("that") {
-            true => Err(ApiError::new(ErrorCode::InvalidConfig, "this or that")),
-            false => Ok(()),
+        if values.contains_key("this") && values.contains_key("that") {
+            Err(ApiError::new(ErrorCode::InvalidConfig, "this or that"))
+        } else {
+            Ok(())
         }
     }
 }

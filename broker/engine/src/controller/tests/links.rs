@@ -268,9 +268,10 @@ impl ConfigRules for NoStore {
     }
 
     fn check(&self, _: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError> {
-        match values.contains_key(TIERING) {
-            true => Err(ApiError::new(ErrorCode::InvalidConfig, "no store")),
-            false => Ok(()),
+        if values.contains_key(TIERING) {
+            Err(ApiError::new(ErrorCode::InvalidConfig, "no store"))
+        } else {
+            Ok(())
         }
     }
 

@@ -89,9 +89,10 @@ impl Coordinator {
             return Err(inconsistent);
         }
         let is_new = request.member_id.is_empty();
-        let member_id = match is_new {
-            true => MemberId::from(format!("{}-{}", request.client_id, request.unique)),
-            false => request.member_id.clone(),
+        let member_id = if is_new {
+            MemberId::from(format!("{}-{}", request.client_id, request.unique))
+        } else {
+            request.member_id.clone()
         };
         if is_new && request.requires_known_member_id && request.instance_id.is_none() {
             return Ok(JoinGroupReply::refused(ErrorCode::MemberIdRequired, member_id));
@@ -182,9 +183,10 @@ impl Coordinator {
         self.timers.set(Timer::Session(request.group.clone(), request.member_id.clone()), until);
         // Limit the time that the member has to rejoin, because its new partitions are not consumed until it does.
         let late = Timer::Revoke(request.group.clone(), request.member_id.clone());
-        match must_rejoin {
-            true => self.timers.set_first(late, now.instant.after(rebalance_timeout)),
-            false => self.timers.cancel(&late),
+        if must_rejoin {
+            self.timers.set_first(late, now.instant.after(rebalance_timeout))
+        } else {
+            self.timers.cancel(&late)
         }
         Some(if must_rejoin { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
     }

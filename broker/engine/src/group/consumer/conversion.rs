@@ -259,9 +259,10 @@ impl Coordinator {
             self.timers.cancel(&Timer::Revoke(id.clone(), member.member_id.clone()));
         }
         let has_members = !metadata.members.is_empty();
-        let live = match has_members {
-            true => ClassicGroup::loaded(id.clone(), &metadata),
-            false => ClassicGroup::empty(id.clone(), Some(&metadata)),
+        let live = if has_members {
+            ClassicGroup::loaded(id.clone(), &metadata)
+        } else {
+            ClassicGroup::empty(id.clone(), Some(&metadata))
         };
         self.live.insert(id.clone(), live);
         out.record(Record::Group { group: id.clone(), value: Some(metadata) });

@@ -17,9 +17,10 @@ impl Backup {
             return Err("its metadata contradicts itself");
         }
         let ascends = self.logs.is_sorted_by(|one, next| one.partition < next.partition);
-        match ascends && self.logs.iter().all(has_possible_offsets) {
-            true => Ok(()),
-            false => Err("its partitions are out of order, or have impossible offsets"),
+        if ascends && self.logs.iter().all(has_possible_offsets) {
+            Ok(())
+        } else {
+            Err("its partitions are out of order, or have impossible offsets")
         }
     }
 }

@@ -82,15 +82,11 @@ impl Acls {
             if (pattern.resource, pattern.pattern) != (resource, PatternType::Prefixed) {
                 break;
             }
-            from = match name.starts_with(&*pattern.name) {
-                true => {
-                    found.push((pattern, entries));
-                    Bound::Excluded(pattern.clone())
-                }
-                false => Bound::Included(ResourcePattern::prefixed(
-                    resource,
-                    common(name, &pattern.name),
-                )),
+            from = if name.starts_with(&*pattern.name) {
+                found.push((pattern, entries));
+                Bound::Excluded(pattern.clone())
+            } else {
+                Bound::Included(ResourcePattern::prefixed(resource, common(name, &pattern.name)))
             };
         }
         found

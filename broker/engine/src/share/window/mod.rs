@@ -367,9 +367,10 @@ impl Window {
 
     /// Returns the slot of a record that will not be delivered again.
     fn given_up(&self, count: i16, cause: Cause) -> Slot {
-        match self.settings.has_dead_letters {
-            true => Slot::Archiving(count, cause, self.version + 1),
-            false => Slot::Finished(count, Outcome::Archived),
+        if self.settings.has_dead_letters {
+            Slot::Archiving(count, cause, self.version + 1)
+        } else {
+            Slot::Finished(count, Outcome::Archived)
         }
     }
 }

@@ -185,9 +185,10 @@ impl Run {
         let mut outcomes = reply.topics.iter().flat_map(|topic| &topic.partitions);
         let is_refused = outcomes.any(|(_, error)| !error.is_none());
         let current = self.group().and_then(|group| group.current.get(&known.id(client)));
-        match current.is_some_and(|current| current.epoch == known.epoch) && is_refused {
-            true => Err(format!("{client} cannot commit its partitions: {reply:?}")),
-            false => Ok(()),
+        if current.is_some_and(|current| current.epoch == known.epoch) && is_refused {
+            Err(format!("{client} cannot commit its partitions: {reply:?}"))
+        } else {
+            Ok(())
         }
     }
 
@@ -200,9 +201,10 @@ impl Run {
     fn send_consumer(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
         let is_slow = variant.is_multiple_of(5);
-        known.reads = match is_slow {
-            true => known.reads.union(&known.assigned).copied().collect(),
-            false => known.assigned.clone(),
+        known.reads = if is_slow {
+            known.reads.union(&known.assigned).copied().collect()
+        } else {
+            known.assigned.clone()
         };
         let joins = known.epoch == 0;
         let says_all = joins || variant.is_multiple_of(3);
@@ -212,9 +214,12 @@ impl Run {
         let known = known.clone();
         let pattern = says_all.then(|| (variant % 4 == 2).then(|| PATTERN.into()));
         let has_pattern = matches!(pattern, Some(Some(_)));
-        let topics = || match has_pattern {
-            true => BTreeSet::new(),
-            false => TOPICS[usize::from(variant > 200)..].iter().map(|name| topic(name)).collect(),
+        let topics = || {
+            if has_pattern {
+                BTreeSet::new()
+            } else {
+                TOPICS[usize::from(variant > 200)..].iter().map(|name| topic(name)).collect()
+            }
         };
         // Classic members report partitions by topic name. To convert a classic group, the coordinator needs an image with these topics.
         let is_late = variant % 13 == 5 && self.group().is_some();

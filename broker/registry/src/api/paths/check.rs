@@ -91,8 +91,9 @@ fn missing_reference(catalog: &Catalog, access: Access<'_>, version: &Version) -
 }
 
 fn name(access: Access<'_>, version: &Version) -> String {
-    match access.may(&[Operation::Describe], &version.place.subject) {
-        true => format!("version {} of subject '{}'", version.place.version, version.place.subject),
-        false => "a subject that you may not describe".into(),
+    if access.may(&[Operation::Describe], &version.place.subject) {
+        format!("version {} of subject '{}'", version.place.version, version.place.subject)
+    } else {
+        "a subject that you may not describe".into()
     }
 }

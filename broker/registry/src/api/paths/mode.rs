@@ -17,12 +17,13 @@ struct Change {
 pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
     let scope = call.scope();
     call.access.require_to_see_settings(&scope)?;
-    let mode = match call.query.flag("defaultToGlobal") {
-        true => call.catalog.mode(&scope),
-        false => own(call, &scope).ok_or_else(|| {
+    let mode = if call.query.flag("defaultToGlobal") {
+        call.catalog.mode(&scope)
+    } else {
+        own(call, &scope).ok_or_else(|| {
             let why = format!("Subject '{scope}' does not have subject-level mode configured");
             Code::NoOwnMode.because(why)
-        })?,
+        })?
     };
     reply::json(&json!({"mode": mode.name()}))
 }

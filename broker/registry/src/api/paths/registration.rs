@@ -129,9 +129,10 @@ impl<'a> Registration<'a> {
         let config = &self.candidate.config;
         let adds_metadata = config.default_metadata.is_some() || config.override_metadata.is_some();
         let adds_rules = config.default_rule_set.is_some() || config.override_rule_set.is_some();
-        match (adds_metadata || adds_rules) && self.id.is_none() {
-            true => self.candidate.find(call, &self.candidate.inherited, &versions),
-            false => self.candidate.find_either(call, &versions),
+        if (adds_metadata || adds_rules) && self.id.is_none() {
+            self.candidate.find(call, &self.candidate.inherited, &versions)
+        } else {
+            self.candidate.find_either(call, &versions)
         }
     }
 

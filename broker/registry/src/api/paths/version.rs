@@ -114,8 +114,9 @@ fn find_import<'a>(call: &Call<'a>, shows_deleted: bool) -> Option<&'a Version> 
 }
 
 fn not_found(call: &Call<'_>, subject: &str, wanted: Wanted, shows_deleted: bool) -> Failure {
-    match call.catalog.versions(subject).any(|it| shows_deleted || !it.is_deleted) {
-        true => wanted.not_found(),
-        false => Failure::subject_not_found(subject),
+    if call.catalog.versions(subject).any(|it| shows_deleted || !it.is_deleted) {
+        wanted.not_found()
+    } else {
+        Failure::subject_not_found(subject)
     }
 }

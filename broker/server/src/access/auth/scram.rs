@@ -70,18 +70,17 @@ impl Exchange {
         if !["n", "y"].contains(&binding) || !is_same_user {
             return None;
         }
-        let known = match names_delegation_token(bare.text().as_bytes()) {
-            true => self.token(&user, context),
-            false => {
-                let credential = context.image.users().credential(&user, self.hash);
-                credential.map(|known| {
-                    (
-                        user.as_str().into(),
-                        Credential::User(user.as_str().into(), Arc::clone(known)),
-                        Arc::clone(known),
-                    )
-                })
-            }
+        let known = if names_delegation_token(bare.text().as_bytes()) {
+            self.token(&user, context)
+        } else {
+            let credential = context.image.users().credential(&user, self.hash);
+            credential.map(|known| {
+                (
+                    user.as_str().into(),
+                    Credential::User(user.as_str().into(), Arc::clone(known)),
+                    Arc::clone(known),
+                )
+            })
         };
         let (user, source, credential) = known.unwrap_or_else(|| {
             let decoy = decoy(self.hash, &user, context.image.users());

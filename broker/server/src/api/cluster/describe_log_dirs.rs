@@ -72,19 +72,18 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
         let result = with_cordon(result, broker.partitions.is_cordoned(dir.id));
-        match is_responsive && !dir.has_failed() {
-            false => result.with_error_code(ErrorCode::KafkaStorageError.code()),
-            true => {
-                let here = hosted.iter().filter_map(|hosted| {
-                    let described = match broker.partitions.moves.of(hosted) {
-                        _ if hosted.log_dir() == dir.id => current(broker, hosted),
-                        Some(pending) if pending.target == dir.id => future(&pending),
-                        _ => None,
-                    };
-                    Some((&hosted.id.topic, described?))
-                });
-                result.with_topics(topics(here))
-            }
+        if is_responsive && !dir.has_failed() {
+            let here = hosted.iter().filter_map(|hosted| {
+                let described = match broker.partitions.moves.of(hosted) {
+                    _ if hosted.log_dir() == dir.id => current(broker, hosted),
+                    Some(pending) if pending.target == dir.id => future(&pending),
+                    _ => None,
+                };
+                Some((&hosted.id.topic, described?))
+            });
+            result.with_topics(topics(here))
+        } else {
+            result.with_error_code(ErrorCode::KafkaStorageError.code())
         }
     });
     let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
@@ -116,9 +115,10 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
     let high_watermark = partition.offsets().high_watermark;
     LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }
         .put(partition.intact_range(hosted.unverified_reason().is_none()), &mut fields);
-    let traffic = match partition.leader().is_ok() {
-        true => hosted.traffic.rates(broker.platform.clock.instant()),
-        false => Some(Traffic::default()),
+    let traffic = if partition.leader().is_ok() {
+        hosted.traffic.rates(broker.platform.clock.instant())
+    } else {
+        Some(Traffic::default())
     };
     traffic.into_iter().for_each(|traffic| traffic.put(&mut fields));
     let described = DescribeLogDirsPartition::default()

@@ -60,9 +60,12 @@ fn described(quorum: &QuorumInfo, clock: Clock, version: i16) -> PartitionData {
             // The leader's log end offset is known only if the leader itself reported the quorum state. The leader is always caught up,
             // so use the current time for its timestamps.
             let is_here = quorum.leader == Some(replica.id) && replica.log_end_offset.get() >= 0;
-            let time = |ago: Option<Duration>| match is_here {
-                true => clock.wall(),
-                false => ago.map_or(TimestampMs::NONE, |ago| clock.wall_before(ago)),
+            let time = |ago: Option<Duration>| {
+                if is_here {
+                    clock.wall()
+                } else {
+                    ago.map_or(TimestampMs::NONE, |ago| clock.wall_before(ago))
+                }
             };
             state(replica, [replica.heard_ago(), replica.caught_up_ago()].map(time), version)
         });

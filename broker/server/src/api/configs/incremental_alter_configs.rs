@@ -51,9 +51,10 @@ impl Api for IncrementalAlterConfigsRequest {
                 |resources| controller::IncrementalAlterConfigs { resources, validate_only };
             let mut outcomes = decide(&broker, stored, alter).await.into_iter();
             let outcome = |one: AlterConfigsResource| {
-                let outcome = match is_logger(&one) {
-                    true => broker_loggers::alter(&broker, &one, request.validate_only),
-                    false => outcomes.next().expect("an outcome for each resource"),
+                let outcome = if is_logger(&one) {
+                    broker_loggers::alter(&broker, &one, request.validate_only)
+                } else {
+                    outcomes.next().expect("an outcome for each resource")
                 };
                 (one, outcome)
             };

@@ -7,9 +7,10 @@ impl Handler for DescribePipelines {
 
     async fn handle(self, from: Sender) -> Result<Pipelines, ApiError> {
         from.blocking(move |from| {
-            let mut pipelines = match self.topics.is_empty() {
-                true => from.broker.describe_pipelines(),
-                false => from.broker.describe_writes(&self.topics),
+            let mut pipelines = if self.topics.is_empty() {
+                from.broker.describe_pipelines()
+            } else {
+                from.broker.describe_writes(&self.topics)
             };
             // Another broker gets all facts, as it does with QueryConsole. Its console restricts them for each visitor.
             let cluster = ResourceType::Cluster;

@@ -17,9 +17,10 @@ impl Handler for PurgeDeletedTopics {
         for id in BTreeSet::from_iter(self.ids).into_iter().map(TopicId) {
             let Some(trashed) = image.trash().get(id) else { continue };
             let name = &trashed.topic.name;
-            let allowed = match owns_trash {
-                true => from.permissions.record(Operation::Delete, ResourceType::Topic, name, true),
-                false => from.permissions.require(Operation::Delete, ResourceType::Topic, name),
+            let allowed = if owns_trash {
+                from.permissions.record(Operation::Delete, ResourceType::Topic, name, true)
+            } else {
+                from.permissions.require(Operation::Delete, ResourceType::Topic, name)
             };
             allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
             topics.push((id, trashed.deleted_at));

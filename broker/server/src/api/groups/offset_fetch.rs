@@ -138,11 +138,10 @@ fn verdict(
     id: Uuid,
     lists_all: bool,
 ) -> (bool, Option<ErrorCode>) {
-    match lists_all {
-        true => (permissions.may_see_topic(name, id), None),
-        false => {
-            (true, permissions.require_topic(Operation::Describe, name, id).err().map(Denial::code))
-        }
+    if lists_all {
+        (permissions.may_see_topic(name, id), None)
+    } else {
+        (true, permissions.require_topic(Operation::Describe, name, id).err().map(Denial::code))
     }
 }
 

@@ -24,9 +24,10 @@ impl Writer {
 
     /// Refuses a topic that holds the brokers' own state, with Kafka's error for internal topics.
     pub(super) fn check(self, topic: &TopicName) -> Result<(), ErrorCode> {
-        match topic.is_internal() || (topic.as_str() == LOG_TOPIC && self == Self::Client) {
-            true => Err(ErrorCode::InvalidTopicException),
-            false => Ok(()),
+        if topic.is_internal() || (topic.as_str() == LOG_TOPIC && self == Self::Client) {
+            Err(ErrorCode::InvalidTopicException)
+        } else {
+            Ok(())
         }
     }
 }

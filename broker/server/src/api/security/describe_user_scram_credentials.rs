@@ -27,13 +27,11 @@ impl Api for DescribeUserScramCredentialsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeUserScramCredentialsResponse> {
         let image = call.broker.image();
         let requested = request.users.unwrap_or_default();
-        let results = match requested.is_empty() {
-            true => image.users().iter().map(|(user, known)| result(user, Some(known))).collect(),
-            false => {
-                let find =
-                    |name: &StrBytes| result(name, image.users().get(name).map(|one| &**one));
-                requested.iter().map(|user| find(&user.name)).collect()
-            }
+        let results = if requested.is_empty() {
+            image.users().iter().map(|(user, known)| result(user, Some(known))).collect()
+        } else {
+            let find = |name: &StrBytes| result(name, image.users().get(name).map(|one| &**one));
+            requested.iter().map(|user| find(&user.name)).collect()
         };
         let response = DescribeUserScramCredentialsResponse::default();
         Stage::Ready(response.with_error_message(None).with_results(results))

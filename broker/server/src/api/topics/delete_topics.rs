@@ -84,15 +84,11 @@ impl Api for DeleteTopicsRequest {
             let is_kept = broker.config().topics.topic_delete_delay_ms > 0;
             let admitted = admitted.collect();
             let at = broker.date();
-            let outcomes = match is_kept {
-                true => {
-                    let by = Arc::clone(&principal);
-                    decide(&broker, admitted, |topics| controller::TrashTopics { topics, at, by })
-                        .await
-                }
-                false => {
-                    decide(&broker, admitted, |topics| controller::DeleteTopics { topics }).await
-                }
+            let outcomes = if is_kept {
+                let by = Arc::clone(&principal);
+                decide(&broker, admitted, |topics| controller::TrashTopics { topics, at, by }).await
+            } else {
+                decide(&broker, admitted, |topics| controller::DeleteTopics { topics }).await
             };
             for DeletedTopic { name, id } in outcomes.iter().flatten() {
                 let can_be_undeleted = broker.image().trash().get(*id).is_some();

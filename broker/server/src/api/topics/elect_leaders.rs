@@ -72,9 +72,10 @@ impl Api for ElectLeadersRequest {
         // The response must arrive before the client gives up.
         let deadline = Instant::now() + duration(request.timeout_ms) * 9 / 10;
         Stage::Running(Box::pin(async move {
-            let elected = match unclean {
-                true => elect_unclean(&broker, partitions).await,
-                false => elect_preferred(&broker, partitions, deadline).await,
+            let elected = if unclean {
+                elect_unclean(&broker, partitions).await
+            } else {
+                elect_preferred(&broker, partitions, deadline).await
             };
             match elected {
                 Ok(elections) => Stage::Ready(to_response(elections, asks_for_all)),

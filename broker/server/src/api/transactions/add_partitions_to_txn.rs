@@ -138,17 +138,19 @@ fn partitions(
 
 /// Returns the error code for one partition of a request that was refused because some of its partitions do not exist.
 fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
-    match missing.contains(one) {
-        true => ErrorCode::UnknownTopicOrPartition,
-        false => ErrorCode::OperationNotAttempted,
+    if missing.contains(one) {
+        ErrorCode::UnknownTopicOrPartition
+    } else {
+        ErrorCode::OperationNotAttempted
     }
 }
 
 /// Returns Kafka's error code for one partition of a client's request that names an internal topic.
 fn refused_as_internal(one: &TopicPartition) -> ErrorCode {
-    match one.topic.is_internal() {
-        true => ErrorCode::TopicAuthorizationFailed,
-        false => ErrorCode::OperationNotAttempted,
+    if one.topic.is_internal() {
+        ErrorCode::TopicAuthorizationFailed
+    } else {
+        ErrorCode::OperationNotAttempted
     }
 }
 
@@ -199,23 +201,19 @@ fn handle_inter_broker(
     let AddPartitionsToTxnTransaction { transactional_id, topics, verify_only, .. } = requested;
     let id = TransactionalId::new(&transactional_id);
     let producer = producer(requested.producer_id, requested.producer_epoch);
-    let outcome = match verify_only {
-        true => {
-            let partitions = named(&topics).collect();
-            let missing = broker.coordinators.transactions.call(VerifyPartitions {
-                id,
-                producer,
-                partitions,
-            });
-            let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
-                Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
-                Ok(_) => ErrorCode::None,
-                Err(error) => *error,
-            };
-            missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
-        }
+    let outcome = if verify_only {
+        let partitions = named(&topics).collect();
+        let missing =
+            broker.coordinators.transactions.call(VerifyPartitions { id, producer, partitions });
+        let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
+            Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
+            Ok(_) => ErrorCode::None,
+            Err(error) => *error,
+        };
+        missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
+    } else {
         // Refuse topics that are not in this broker's metadata yet: the coordinator would treat them as deleted, and write no marker.
-        false => match partitions(&topics, &broker.image()) {
+        match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
                 let added = broker.coordinators.transactions.call(AddPartitions {
                     id,
@@ -226,7 +224,7 @@ fn handle_inter_broker(
                 added.map(code).map(move |code| results(&topics, |_| code)).boxed()
             }
             Err(missing) => ready(results(&topics, |one| refused(&missing, one))).boxed(),
-        },
+        }
     };
     outcome.map(|results| {
         AddPartitionsToTxnResult::default()

@@ -53,9 +53,10 @@ impl Partitions {
             }
             None => dirs[hosted.log_dir().index()],
         };
-        let hosted = match dirs.iter().all(|dir| *dir == Condition::Healthy) {
-            true => self.troubled_partitions(),
-            false => self.registry.partitions(),
+        let hosted = if dirs.iter().all(|dir| *dir == Condition::Healthy) {
+            self.troubled_partitions()
+        } else {
+            self.registry.partitions()
         };
         let open = hosted.iter().map(|hosted| (hosted.key(), condition(hosted)));
 
@@ -85,9 +86,10 @@ impl Partitions {
     fn troubled_partitions(&self) -> Vec<Arc<HostedPartition>> {
         let mut troubled = Vec::new();
         for work_item in self.all_visits(MaintenanceTask::Condition) {
-            match work_item.hosted.unverified_reason().is_some() || work_item.hosted.is_poisoned() {
-                true => troubled.push(Arc::clone(&work_item.hosted)),
-                false => work_item.end(None),
+            if work_item.hosted.unverified_reason().is_some() || work_item.hosted.is_poisoned() {
+                troubled.push(Arc::clone(&work_item.hosted))
+            } else {
+                work_item.end(None)
             }
         }
         troubled

@@ -184,11 +184,12 @@ fn request(
         .with_partition_max_bytes(CHUNK_BYTES);
     let topic =
         FetchTopic::default().with_topic_id(hosted.topic_id.0).with_partitions(vec![partition]);
-    let replica = match source.leads {
-        true => ReplicaState::default().with_replica_id(BrokerId(-1)),
-        false => ReplicaState::default()
+    let replica = if source.leads {
+        ReplicaState::default().with_replica_id(BrokerId(-1))
+    } else {
+        ReplicaState::default()
             .with_replica_id(BrokerId(partitions.services.node_id.get()))
-            .with_replica_epoch(partitions.services.peers.epoch()),
+            .with_replica_epoch(partitions.services.peers.epoch())
     };
     FetchRequest::default()
         .with_replica_state(replica)

@@ -104,9 +104,10 @@ fn bytes_of(hosted: &[Arc<HostedPartition>]) -> u64 {
 
 /// Returns the rate at which this number of bytes is read in time, in bytes per second.
 fn rate(bytes: u64, interval: Duration) -> f64 {
-    match interval.is_zero() {
-        true => RATE_MIN,
-        false => (bytes as f64 / (interval.as_secs_f64() * PLANNED_SHARE)).max(RATE_MIN),
+    if interval.is_zero() {
+        RATE_MIN
+    } else {
+        (bytes as f64 / (interval.as_secs_f64() * PLANNED_SHARE)).max(RATE_MIN)
     }
 }
 

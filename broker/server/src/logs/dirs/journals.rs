@@ -20,9 +20,10 @@ pub(super) fn open(
     dir: &dir::LogDir,
     log_dirs: usize,
 ) -> Result<Journal, OpenError> {
-    let limits = match platform.workers.are_simulated() {
-        true => Limits::TINY,
-        false => Limits { logs_max: unsynced_files_max() / log_dirs, ..Limits::DEFAULT },
+    let limits = if platform.workers.are_simulated() {
+        Limits::TINY
+    } else {
+        Limits { logs_max: unsynced_files_max() / log_dirs, ..Limits::DEFAULT }
     };
     let journal = Journal::open(dir, limits, platform.random.seed())?;
     if let Some(damage) = journal.damage() {

@@ -55,9 +55,10 @@ impl LogDirs {
 
     /// Marks the dirs as current for the next start, because the controller now knows which replicas are incomplete.
     pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
-        match self.iter().all(|dir| dir.freshness == Freshness::Current) {
-            true => Ok(()),
-            false => self.record_process(process, |_| Freshness::Current),
+        if self.iter().all(|dir| dir.freshness == Freshness::Current) {
+            Ok(())
+        } else {
+            self.record_process(process, |_| Freshness::Current)
         }
     }
 

@@ -126,9 +126,10 @@ impl Partitions {
         config: &TopicConfig,
     ) -> bool {
         let Some(remote) = &self.remote else { return false };
-        let backoff = match listings::is_needed(partition, config) {
-            true => &remote.uploads.listings.backoff,
-            false => &remote.uploads.backoff,
+        let backoff = if listings::is_needed(partition, config) {
+            &remote.uploads.listings.backoff
+        } else {
+            &remote.uploads.backoff
         };
         let has_failed =
             backoff.has_failed_long() || remote.uploads.confirmations.backoff.has_failed_long();

@@ -78,9 +78,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Returns whether it holds memory beyond its tenant's headroom, other than requests that wait for the broker, such as a JoinGroup.
     pub(super) fn withholds_memory(&self) -> bool {
-        match !self.in_flight.is_empty() && self.outbox.is_empty() {
-            true => self.memory.has_excess_responses(),
-            false => self.memory.is_contended() && !self.memory.is_queued(),
+        if !self.in_flight.is_empty() && self.outbox.is_empty() {
+            self.memory.has_excess_responses()
+        } else {
+            self.memory.is_contended() && !self.memory.is_queued()
         }
     }
 

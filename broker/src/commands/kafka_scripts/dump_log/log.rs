@@ -75,9 +75,10 @@ fn heading(path: &Path, output: &mut Output) -> Result<(), JavaException> {
 
 fn batch_line(batch: &RecordBatch, magic: i8, position: u64) -> String {
     let header = batch.header();
-    let horizon = match header.attributes.has_delete_horizon() {
-        true => format!("OptionalLong[{}]", header.base_timestamp),
-        false => "OptionalLong.empty".into(),
+    let horizon = if header.attributes.has_delete_horizon() {
+        format!("OptionalLong[{}]", header.base_timestamp)
+    } else {
+        "OptionalLong.empty".into()
     };
     format!(
         "baseOffset: {} lastOffset: {} count: {} baseSequence: {} lastSequence: {} producerId: {} producerEpoch: {} \

@@ -37,10 +37,7 @@ pub(super) fn dump(
     let batches = Batches::open(&segment)?;
     let offsets = segment.with_extension("index");
     // An index is only created when it has an entry.
-    let index = match offsets.exists() {
-        true => Some(OffsetEntries::read(&offsets)?),
-        false => None,
-    };
+    let index = if offsets.exists() { Some(OffsetEntries::read(&offsets)?) } else { None };
     let (entries, length) = read(path, base)?;
     if parsed.has(options::INDEX_SANITY_CHECK) {
         check(path, base, &entries, length)?;

@@ -47,9 +47,10 @@ fn storage(args: &[String], output: &mut Output) -> u8 {
         }
     };
     done.unwrap_or_else(|exception| {
-        match exception.is_a("TerseException") {
-            true => output.error(exception.message()),
-            false => output.error(format!("Exception in thread \"main\" {exception}")),
+        if exception.is_a("TerseException") {
+            output.error(exception.message())
+        } else {
+            output.error(format!("Exception in thread \"main\" {exception}"))
         }
         1
     })

@@ -55,9 +55,10 @@ impl ResourceArgs {
 
     /// Returns the pattern type for a kind of resource. The cluster resource has a fixed name, so it is never prefixed.
     pub(super) fn pattern(&self, kind: ResourceType) -> PatternType {
-        match self.prefixed && kind != ResourceType::Cluster {
-            true => PatternType::Prefixed,
-            false => PatternType::Literal,
+        if self.prefixed && kind != ResourceType::Cluster {
+            PatternType::Prefixed
+        } else {
+            PatternType::Literal
         }
     }
 }

@@ -48,20 +48,20 @@ impl Cordon {
         let admin = self.brokers.admin()?;
         let id = NodeId(self.broker);
         let is_up = registered(&admin, id).await?;
-        let (value, what) = match self.log_dirs.is_empty() {
-            true => (if cordons { ALL } else { "" }.to_owned(), format!("broker {id}")),
-            false => {
-                let what = format!("{} on broker {id}", self.log_dirs.join(", "));
-                (changed_list(&admin, id, &self.log_dirs, cordons).await?, what)
-            }
+        let (value, what) = if self.log_dirs.is_empty() {
+            (if cordons { ALL } else { "" }.to_owned(), format!("broker {id}"))
+        } else {
+            let what = format!("{} on broker {id}", self.log_dirs.join(", "));
+            (changed_list(&admin, id, &self.log_dirs, cordons).await?, what)
         };
         set(&admin, id, &value, is_up).await?;
-        match cordons {
-            true => writeln!(
+        if cordons {
+            writeln!(
                 out,
                 "cordoned {what}; existing replicas stay, and no new ones are placed there"
-            )?,
-            false => writeln!(out, "uncordoned {what}")?,
+            )?
+        } else {
+            writeln!(out, "uncordoned {what}")?
         }
         Ok(())
     }
@@ -84,9 +84,12 @@ pub(super) async fn changed_list(
         }
     }
     let before = placement::settings(admin, id).await?.remove(KEY).unwrap_or_default();
-    let stays = |path: &&str| match log_dirs.iter().any(|named| is_same(path, named)) {
-        true => cordons,
-        false => covers(&before, path),
+    let stays = |path: &&str| {
+        if log_dirs.iter().any(|named| is_same(path, named)) {
+            cordons
+        } else {
+            covers(&before, path)
+        }
     };
     Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(stays).collect::<Vec<_>>().join(","))
 }
@@ -94,9 +97,10 @@ pub(super) async fn changed_list(
 /// Sets a broker's `cordoned.log.dirs`. If the broker is up, waits briefly until it has applied the value, for the next command to see.
 pub(super) async fn set(admin: &Admin, id: NodeId, value: &str, is_up: bool) -> Result<(), Error> {
     let resource = Resource::Broker(Some(id));
-    let change = match value.is_empty() && !(is_up && is_in_file(admin, &resource).await?) {
-        true => ConfigChange::Delete,
-        false => ConfigChange::Set(value.into()),
+    let change = if value.is_empty() && !(is_up && is_in_file(admin, &resource).await?) {
+        ConfigChange::Delete
+    } else {
+        ConfigChange::Set(value.into())
     };
     admin.alter_configs(&resource, &[(KEY.into(), change)], false).await?;
     let is_outdated = |(path, dir): &(String, Result<LogDir, Error>)| {

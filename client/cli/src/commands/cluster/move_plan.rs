@@ -193,9 +193,10 @@ fn loads_listing(
             format!("{} -> {}", size(before.bytes), size(after.bytes)).into(),
             format!("{} -> {}", before.replicas, after.replicas).into(),
             format!("{} -> {}", before.leaders, after.leaders).into(),
-            match has_traffic {
-                true => format!("{}/s -> {}/s", size(before.traffic), size(after.traffic)).into(),
-                false => "unknown".into(),
+            if has_traffic {
+                format!("{}/s -> {}/s", size(before.traffic), size(after.traffic)).into()
+            } else {
+                "unknown".into()
             },
         ]);
     }

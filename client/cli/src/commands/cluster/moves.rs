@@ -268,12 +268,11 @@ impl MoveArgs {
         let action =
             format!("{action}{}", rate.map(|rate| plan.duration(rate)).unwrap_or_default());
         let action = cordon.into_iter().chain([action]).collect::<Vec<_>>().join(", ");
-        match self.confirm.dry_run {
-            true => writeln!(out, "would {action}")?,
-            false => {
-                writeln!(out, "the plan is to {action}")?;
-                self.confirm.ask(&self.brokers, "carry out this plan?")?;
-            }
+        if self.confirm.dry_run {
+            writeln!(out, "would {action}")?
+        } else {
+            writeln!(out, "the plan is to {action}")?;
+            self.confirm.ask(&self.brokers, "carry out this plan?")?;
         }
         Ok(!self.confirm.dry_run)
     }

@@ -189,9 +189,10 @@ impl Plan {
         let consumers = f64::from(self.consumers);
         let copies = counted(self.replicas.into(), "replica");
         let replicas = Unit::Count.of(partitions.value * factor / storing.value);
-        let basis = match replicas.value > REPLICAS_PER_BROKER as f64 {
-            true => "extrapolated from",
-            false => "measured: up to",
+        let basis = if replicas.value > REPLICAS_PER_BROKER as f64 {
+            "extrapolated from"
+        } else {
+            "measured: up to"
         };
         sheet.step(
             "replicas_per_broker",

@@ -89,9 +89,10 @@ fn refused_login(survey: &Survey) -> Option<Finding> {
 }
 
 fn finding(Check { name, problems }: Check) -> Finding {
-    match problems.is_empty() {
-        true => Finding::ok(name, PASSED),
-        false => Finding::error(name, problems.join("; "), None),
+    if problems.is_empty() {
+        Finding::ok(name, PASSED)
+    } else {
+        Finding::error(name, problems.join("; "), None)
     }
 }
 

@@ -21,20 +21,18 @@ pub(super) fn limits() -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(files) = open_files() {
         let detail = format!("up to {files} at once");
-        findings.push(match files < OPEN_FILES_MIN {
-            true => Finding::warning(
-                "open files",
-                detail,
-                "ulimit -n 100000, or LimitNOFILE= in the unit",
-            ),
-            false => Finding::ok("open files", detail),
+        findings.push(if files < OPEN_FILES_MIN {
+            Finding::warning("open files", detail, "ulimit -n 100000, or LimitNOFILE= in the unit")
+        } else {
+            Finding::ok("open files", detail)
         });
     }
     if let Some(maps) = max_maps() {
         let detail = format!("vm.max_map_count is {maps}");
-        findings.push(match maps < MAPS_MIN {
-            true => Finding::warning("memory maps", detail, "sysctl vm.max_map_count=262144"),
-            false => Finding::ok("memory maps", detail),
+        findings.push(if maps < MAPS_MIN {
+            Finding::warning("memory maps", detail, "sysctl vm.max_map_count=262144")
+        } else {
+            Finding::ok("memory maps", detail)
         });
     }
     findings
@@ -63,9 +61,10 @@ pub(super) fn disk(dir: &Path) -> Vec<Finding> {
             let detail =
                 format!("a sync of 4 KiB takes {} µs (median of {SYNCS})", median.as_micros());
             let advice = "acks=all waits for each sync: use a faster disk, or set write.caching=true on topics that may lose their last records in a power failure";
-            vec![match median > SYNC_MAX {
-                true => Finding::warning(check, detail, advice),
-                false => Finding::ok(check, detail),
+            vec![if median > SYNC_MAX {
+                Finding::warning(check, detail, advice)
+            } else {
+                Finding::ok(check, detail)
             }]
         }
     }

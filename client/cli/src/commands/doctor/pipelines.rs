@@ -20,9 +20,10 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     findings
         .extend(problems.map(|(kind, it)| Finding::of_rule(&kind.name().replace('_', " "), it)));
     if findings.iter().all(|it| it.verdict == CheckStatus::Ok) {
-        let summary = match collected.lacks_report() {
-            true => Finding::warning(CHECK, collected.summary(), SEE_HEALTH),
-            false => Finding::ok(CHECK, collected.summary()),
+        let summary = if collected.lacks_report() {
+            Finding::warning(CHECK, collected.summary(), SEE_HEALTH)
+        } else {
+            Finding::ok(CHECK, collected.summary())
         };
         findings.push(Finding { has_sentences: true, ..summary });
     }

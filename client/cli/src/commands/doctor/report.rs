@@ -58,9 +58,10 @@ fn paragraph(finding: &Finding) -> String {
         CheckStatus::Ok => label(Tone::Dim, "note"),
     };
     let detail = printable(&finding.detail);
-    let text = match finding.has_sentences {
-        true => paint(Tone::Bold, &detail),
-        false => format!("{}: {detail}", paint(Tone::Bold, &printable(&finding.check))),
+    let text = if finding.has_sentences {
+        paint(Tone::Bold, &detail)
+    } else {
+        format!("{}: {detail}", paint(Tone::Bold, &printable(&finding.check)))
     };
     let advice = finding.advice.as_deref().map(|advice| {
         let lead = if finding.has_sentences { "" } else { "try: " };

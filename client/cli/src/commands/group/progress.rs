@@ -29,9 +29,10 @@ pub(crate) struct Progress<'a> {
 impl<'a> Progress<'a> {
     /// Returns the progress in each partition that is assigned or has a committed offset.
     pub(crate) async fn of(admin: &Admin, group: &'a GroupDescription) -> Result<Vec<Self>, Error> {
-        let (committed, shared) = match group.is_share() {
-            true => (GroupOffsets::new(), admin.share_offsets(&group.group).await?),
-            false => (admin.committed_offsets(&group.group).await?, BTreeMap::new()),
+        let (committed, shared) = if group.is_share() {
+            (GroupOffsets::new(), admin.share_offsets(&group.group).await?)
+        } else {
+            (admin.committed_offsets(&group.group).await?, BTreeMap::new())
         };
         let mut readers: BTreeMap<&TopicPartition, &GroupMember> = BTreeMap::new();
         for member in &group.members {

@@ -106,9 +106,10 @@ impl Definition {
             Address::parse_list(source)?;
             source.clone_into(&mut spec.bootstrap);
         }
-        match spec.bootstrap.is_empty() {
-            true => Err(Failure::usage("the link has no source").advise("add --source HOST:PORT")),
-            false => Ok(()),
+        if spec.bootstrap.is_empty() {
+            Err(Failure::usage("the link has no source").advise("add --source HOST:PORT"))
+        } else {
+            Ok(())
         }
     }
 }

@@ -64,9 +64,10 @@ impl Describe {
 
     async fn print(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let link = require_link(admin, &self.name).await?;
-        let page = match self.partitions {
-            true => facts(&link).part("partitions", partitions(&link)),
-            false => facts(&link).part("topics", topics(&link)),
+        let page = if self.partitions {
+            facts(&link).part("partitions", partitions(&link))
+        } else {
+            facts(&link).part("topics", topics(&link))
         };
         let page = page
             .part("problems", lines(PROBLEMS, &link.problems))

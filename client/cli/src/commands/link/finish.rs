@@ -34,9 +34,10 @@ impl Finish {
         // Do not ask the user to confirm a change that the broker would reject.
         let expected = self.submit(&admin, true).await?;
         expected.iter().try_for_each(|loss| writeln!(out, "lost: {loss}"))?;
-        let consequence = match expected.is_empty() {
-            true => "nothing will watch the source any more",
-            false => "the losses above cannot be undone",
+        let consequence = if expected.is_empty() {
+            "nothing will watch the source any more"
+        } else {
+            "the losses above cannot be undone"
         };
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would finish link \"{name}\": {consequence}")?);

@@ -112,9 +112,10 @@ async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Re
 }
 
 pub(super) fn reason(failed: &LinkCheck) -> String {
-    match failed.text.is_empty() {
-        true => format!("the check \"{}\" has failed", failed.check),
-        false => failed.text.clone(),
+    if failed.text.is_empty() {
+        format!("the check \"{}\" has failed", failed.check)
+    } else {
+        failed.text.clone()
     }
 }
 

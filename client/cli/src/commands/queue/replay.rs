@@ -84,10 +84,11 @@ impl Replay {
             return printed;
         }
         let letters = counted(report.failures.len(), "dead letter");
-        Err(Failure::failed(format!("cannot replay {letters}")).advise(match self.skip_failed {
-            true => "note their offsets: they stay in their topic, but --skip-failed passes them for good",
-            false => "a replay stops there: remove the cause and repeat it, or pass such letters with --skip-failed",
-        }))
+        Err(Failure::failed(format!("cannot replay {letters}")).advise(if self.skip_failed {
+"note their offsets: they stay in their topic, but --skip-failed passes them for good"
+} else {
+"a replay stops there: remove the cause and repeat it, or pass such letters with --skip-failed"
+}))
     }
 
     /// Replays until the end, or until a signal arrives.

@@ -143,9 +143,10 @@ impl Report {
         }
         let count = counted(self.problems.len(), "problem");
         let failure = Failure::unhealthy(format!("the registry has {count}"));
-        Err(match self.read_only {
-            true => failure.advise("--accept-losses lets it accept changes again"),
-            false => failure,
+        Err(if self.read_only {
+            failure.advise("--accept-losses lets it accept changes again")
+        } else {
+            failure
         })
     }
 }

@@ -75,9 +75,10 @@ impl List {
         subject: &str,
     ) -> Result<Vec<[Cell; 6]>, RegistryError> {
         let all = endpoint.versions(subject, self.deleted).await?;
-        let live = match self.deleted {
-            true => found(endpoint.versions(subject, false).await)?.unwrap_or_default(),
-            false => all.clone(),
+        let live = if self.deleted {
+            found(endpoint.versions(subject, false).await)?.unwrap_or_default()
+        } else {
+            all.clone()
         };
         let hidden = if self.versions { 0 } else { all.len().saturating_sub(1) };
         let mut rows = Vec::new();

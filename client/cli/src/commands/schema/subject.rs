@@ -45,9 +45,10 @@ impl FromStr for SubjectArg {
             }
             _ => (&text[context.len()..], None),
         };
-        match name.is_empty() {
-            true => Err("the subject has no name".into()),
-            false => Ok(Self { name: format!("{context}{name}"), version }),
+        if name.is_empty() {
+            Err("the subject has no name".into())
+        } else {
+            Ok(Self { name: format!("{context}{name}"), version })
         }
     }
 }

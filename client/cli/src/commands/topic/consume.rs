@@ -86,9 +86,10 @@ impl Consume {
         let admin = self.brokers.admin()?;
         let view = require(admin.cluster(), &topics).await?;
         let wanted = BTreeSet::from_iter(chosen(&view, &topics, &self.partitions)?);
-        let extents = match self.stop().is_some() || self.is_relative() {
-            true => admin.extents(&wanted).await?,
-            false => BTreeMap::new(),
+        let extents = if self.stop().is_some() || self.is_relative() {
+            admin.extents(&wanted).await?
+        } else {
+            BTreeMap::new()
         };
         let list = async |at| -> Result<Ends, Failure> {
             let wanted = wanted.iter().map(|of| (of.clone(), at)).collect();

@@ -64,9 +64,10 @@ impl Delete {
             }
         }
         if !deleted.is_empty() {
-            match self.purge {
-                true => purge(&admin, deleted).await?,
-                false => explain_trash(&admin, &deleted, out).await?,
+            if self.purge {
+                purge(&admin, deleted).await?
+            } else {
+                explain_trash(&admin, &deleted, out).await?
             }
         }
         outcome.done()

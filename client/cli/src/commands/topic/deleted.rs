@@ -177,12 +177,13 @@ impl Purge {
         let purged = admin.purge_topics(topics.iter().map(|topic| TopicId(topic.id))).await?;
         let mut outcome = Outcome::default();
         for DeletedTopic { id, name, .. } in topics {
-            match purged.contains(&TopicId(*id)) {
-                true => writeln!(out, "purged topic \"{name}\"")?,
-                false => outcome.failed(
+            if purged.contains(&TopicId(*id)) {
+                writeln!(out, "purged topic \"{name}\"")?
+            } else {
+                outcome.failed(
                     Failure::missing(format!("cannot purge topic \"{name}\""))
                         .because("it was undeleted or purged meanwhile"),
-                ),
+                )
             }
         }
         outcome.done()

@@ -39,15 +39,19 @@ impl Elect {
         let view = require(admin.cluster(), &topics).await?;
         let mut wanted = chosen(&view, &topics, &self.partitions)?;
         wanted.retain(|of| {
-            view.partition(of).map(Replicas::of).is_some_and(|replicas| match self.unclean {
-                true => replicas.is_offline(|_| false),
-                false => !replicas.has_preferred_leader(),
+            view.partition(of).map(Replicas::of).is_some_and(|replicas| {
+                if self.unclean {
+                    replicas.is_offline(|_| false)
+                } else {
+                    !replicas.has_preferred_leader()
+                }
             })
         });
         if wanted.is_empty() {
-            let why = match self.unclean {
-                true => "all partitions have a leader",
-                false => "all partitions have their preferred leader",
+            let why = if self.unclean {
+                "all partitions have a leader"
+            } else {
+                "all partitions have their preferred leader"
             };
             return Ok(writeln!(out, "nothing to do: {why}")?);
         }

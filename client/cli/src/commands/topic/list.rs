@@ -85,10 +85,7 @@ impl List {
         let topics: Vec<&Topic> = view.topics.values().map(AsRef::as_ref).filter(named).collect();
         let topics = self.filter(&admin, topics).await?;
         let mut outcome = Outcome::default();
-        let sizes = match self.sizes {
-            true => Some(facts::sizes(&admin, &mut outcome).await?),
-            false => None,
-        };
+        let sizes = if self.sizes { Some(facts::sizes(&admin, &mut outcome).await?) } else { None };
         let mut listing = Listing::new(if self.sizes { WITH_SIZES } else { COLUMNS });
         topics.iter().for_each(|topic| listing.row(row(topic, sizes.as_ref())));
         self.output.print(out, &listing)?;

@@ -101,10 +101,8 @@ impl Offsets {
         partitions: &[TopicPartition],
         at: OffsetAt,
     ) -> Result<BTreeMap<TopicPartition, Result<ListedOffset, Error>>, Failure> {
-        let isolation = match self.read_committed {
-            true => Isolation::ReadCommitted,
-            false => Isolation::ReadUncommitted,
-        };
+        let isolation =
+            if self.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
         Ok(admin.list_offsets(&wanted, isolation).await?)
     }

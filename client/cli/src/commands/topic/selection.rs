@@ -33,10 +33,11 @@ impl Selection {
         let matching =
             topics.filter(|name| patterns.iter().any(|pattern| pattern.is_match(name))).cloned();
         let names: Vec<TopicName> = matching.collect();
-        match names.is_empty() {
-            false => Ok(names),
-            true => Err(Failure::missing(format!("no topic matches {}", self.topics.join(" or ")))
-                .advise("`sapwood topic list` lists the topics")),
+        if names.is_empty() {
+            Err(Failure::missing(format!("no topic matches {}", self.topics.join(" or ")))
+                .advise("`sapwood topic list` lists the topics"))
+        } else {
+            Ok(names)
         }
     }
 }

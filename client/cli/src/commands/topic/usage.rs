@@ -63,9 +63,10 @@ impl Usage {
         replicas.sort_by(|a, b| {
             a.on_disk.partition.cmp(&b.on_disk.partition).then(a.broker.cmp(&b.broker))
         });
-        let listing = match self.partitions {
-            true => by_partition(&replicas, &uploaded),
-            false => by_topic(&replicas, uploaded),
+        let listing = if self.partitions {
+            by_partition(&replicas, &uploaded)
+        } else {
+            by_topic(&replicas, uploaded)
         };
         self.output.print(out, &listing)?;
         outcome.done()

@@ -77,9 +77,10 @@ impl List {
         let mut listed = outcome.known(admin.known_transactions(&filter).await?);
         listed.retain(|one| self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&one.id)));
         listed.sort_by(|a, b| a.id.cmp(&b.id));
-        let described = match self.output.is_names() {
-            true => BTreeMap::new(),
-            false => describe_open(&admin, &listed, &mut outcome).await,
+        let described = if self.output.is_names() {
+            BTreeMap::new()
+        } else {
+            describe_open(&admin, &listed, &mut outcome).await
         };
         let mut listing = Listing::new(COLUMNS);
         let now = clock::now();

@@ -62,10 +62,11 @@ pub(crate) fn credential(hash: ScramHash, password: &str) -> CredentialChange {
 /// Reads a password from the first line of a file, or of standard input if the file is `-`.
 pub(crate) fn first_line(file: &Path) -> Result<String, Failure> {
     let mut text = String::new();
-    let read = match file == Path::new("-") {
-        true => stdin().read_line(&mut text),
-        false => File::open(file)
-            .and_then(|file| BufReader::new(file.take(FILE_BYTES_MAX)).read_line(&mut text)),
+    let read = if file == Path::new("-") {
+        stdin().read_line(&mut text)
+    } else {
+        File::open(file)
+            .and_then(|file| BufReader::new(file.take(FILE_BYTES_MAX)).read_line(&mut text))
     };
     read.map_err(|error| {
         Failure::other(&format!("read the password from {}", file.display()), &error)

@@ -69,12 +69,11 @@ async fn add(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result
         let mut new = Vec::new();
         for entry in entries {
             let Some(acl) = entry.of(&target, pattern) else { continue };
-            match existing.contains(&acl) {
-                true => {
-                    let pattern = format_resource(&target);
-                    output.line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
-                }
-                false => new.push((acl, entry)),
+            if existing.contains(&acl) {
+                let pattern = format_resource(&target);
+                output.line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
+            } else {
+                new.push((acl, entry))
             }
         }
         if new.is_empty() {
@@ -93,22 +92,24 @@ async fn add(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result
 async fn remove(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), Stop> {
     for (target, entries) in targets_with_entries(parsed)? {
         let resource = format_resource(&target);
-        let question = match entries.is_empty() {
-            true => format!(
+        let question = if entries.is_empty() {
+            format!(
                 "Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "Are you sure you want to remove ACLs: \n {}\n from resource filter `{resource}`? (y/n)",
                 entries::lines(&entries)
-            ),
+            )
         };
         if !parsed.has(FORCE) && !confirmed(&question, output) {
             continue;
         }
         client.reach_wrapped("deleteAcls", output).await?;
-        let filters = match entries.is_empty() {
-            true => vec![target],
-            false => entries.iter().map(|entry| entry.filter(&target)).collect(),
+        let filters = if entries.is_empty() {
+            vec![target]
+        } else {
+            entries.iter().map(|entry| entry.filter(&target)).collect()
         };
         client.admin.delete_acls(&filters).await.map_err(JavaException::wrapped)?;
     }

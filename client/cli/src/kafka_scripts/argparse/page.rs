@@ -57,9 +57,10 @@ impl<'a> Level<'a> {
     /// Returns the usage, with a line break at the end.
     pub(super) fn usage(self, width: usize) -> String {
         let head = format!("usage: {}", self.parser.prog);
-        let (first, indent) = match head.len() > USAGE_MAX {
-            true => (format!("{head}\n      "), 6),
-            false => (head.clone(), head.len()),
+        let (first, indent) = if head.len() > USAGE_MAX {
+            (format!("{head}\n      "), 6)
+        } else {
+            (head.clone(), head.len())
         };
         let mut usage = first;
         // After a long program name, argparse4j counts the indentation of the first line twice.
@@ -152,12 +153,11 @@ impl<'a> Level<'a> {
 
     /// Returns the placeholder for a command: the list of command names, or `COMMAND` if commands are listed under their own title.
     fn any_command(self) -> String {
-        match self.parser.titles_commands {
-            true => "COMMAND".into(),
-            false => {
-                let names: Vec<&str> = self.commands().iter().map(|command| command.name).collect();
-                format!("{{{}}}", names.join(","))
-            }
+        if self.parser.titles_commands {
+            "COMMAND".into()
+        } else {
+            let names: Vec<&str> = self.commands().iter().map(|command| command.name).collect();
+            format!("{{{}}}", names.join(","))
         }
     }
 
@@ -201,9 +201,10 @@ fn entry(title: &str, help: &str, width: usize) -> String {
         return format!("  {title}\n");
     }
     let indent = " ".repeat(HELP_COLUMN);
-    let gap = match title.len() <= TITLE_MAX {
-        true => " ".repeat(HELP_COLUMN - title.len() - 2),
-        false => format!("\n{indent}"),
+    let gap = if title.len() <= TITLE_MAX {
+        " ".repeat(HELP_COLUMN - title.len() - 2)
+    } else {
+        format!("\n{indent}")
     };
     format!("  {title}{gap}{}\n", wrap(help, width, HELP_COLUMN, &indent))
 }

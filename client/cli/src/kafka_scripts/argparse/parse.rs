@@ -332,9 +332,10 @@ fn values<'w>(
             while let Some(value) = rest.next_if(|word| !is_flag(word)) {
                 values.push(value.to_owned());
             }
-            match values.is_empty() {
-                true => Err(Invalid::about(arg, "expected 1 argument(s)")),
-                false => Ok(values),
+            if values.is_empty() {
+                Err(Invalid::about(arg, "expected 1 argument(s)"))
+            } else {
+                Ok(values)
             }
         }
     }

@@ -53,12 +53,13 @@ async fn broker_api_versions(args: &[String], output: &mut Output) -> Result<(),
     let servers = parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default();
     // Kafka's tool uses its own client here, with different error messages.
     let client = LazyAdmin::new(Some(&servers), &config).map_err(|exception| {
-        match exception.is_a("KafkaException") {
-            true => JavaException::new(
+        if exception.is_a("KafkaException") {
+            JavaException::new(
                 "org.apache.kafka.common.config.ConfigException",
                 format!("Invalid url in bootstrap.servers: {servers}"),
-            ),
-            false => exception,
+            )
+        } else {
+            exception
         }
     })?;
     let Ok(lines) = of_each(&client).await else { return Err(unreachable_error(&client).into()) };

@@ -106,9 +106,10 @@ fn check_quotas(
     } else {
         let what = if known.len() > QUOTAS.len() { "quota and SCRAM credential" } else { "quota" };
         let of = if known.len() > QUOTAS.len() { "users" } else { "clients" };
-        let (done, names) = match added.is_empty() {
-            false => ("added", added.join(",")),
-            true => ("deleted", deleted.join(",")),
+        let (done, names) = if added.is_empty() {
+            ("deleted", deleted.join(","))
+        } else {
+            ("added", added.join(","))
         };
         format!(
             "Only {what} configs can be {done} for '{of}' using --bootstrap-server. Unexpected config names: {names}"

@@ -24,9 +24,10 @@ pub(super) fn check(parsed: &Parsed) -> Result<Entities, Stop> {
     let entities = Entities::of(parsed)?;
     check_types(parsed, &entities)?;
     check_names(parsed, &entities)?;
-    match parsed.has(DESCRIBE) {
-        true => check_describe(parsed, &entities)?,
-        false => check_alter(parsed, &entities)?,
+    if parsed.has(DESCRIBE) {
+        check_describe(parsed, &entities)?
+    } else {
+        check_alter(parsed, &entities)?
     }
     Ok(entities)
 }

@@ -70,9 +70,10 @@ async fn configs(args: &[String], output: &mut Output) -> Result<(), Stop> {
         let message = "An entity name must be specified for every entity type";
         return Err(JavaException::illegal_argument(message).into());
     }
-    match parsed.has(ALTER) {
-        true => alter::alter(&parsed, &entities, &client, output).await?,
-        false => describe::describe(&parsed, &entities, &client, output).await?,
+    if parsed.has(ALTER) {
+        alter::alter(&parsed, &entities, &client, output).await?
+    } else {
+        describe::describe(&parsed, &entities, &client, output).await?
     }
     Ok(())
 }

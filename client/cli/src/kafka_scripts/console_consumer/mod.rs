@@ -193,10 +193,11 @@ impl Job {
         let mut rest = records.iter();
         let shown = self.show(rest.by_ref().take(wanted.unwrap_or(usize::MAX)), count, output);
         let is_written = !output.has_failed();
-        match is_written {
-            true => put_back(consumer, rest),
+        if is_written {
+            put_back(consumer, rest)
+        } else {
             // There is no way to know how many of the records were written, so put all of them back.
-            false => put_back(consumer, records),
+            put_back(consumer, records)
         }
         shown.map(|()| is_written)
     }

@@ -38,9 +38,10 @@ async fn produce(args: &[String], output: &mut Output) -> u8 {
     match done {
         Ok(code) => code,
         Err(exception) => {
-            match exception.class().starts_with("joptsimple.") {
-                true => output.error(exception.message()),
-                false => output.error(exception),
+            if exception.class().starts_with("joptsimple.") {
+                output.error(exception.message())
+            } else {
+                output.error(exception)
             }
             1
         }

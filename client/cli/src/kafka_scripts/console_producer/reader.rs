@@ -91,13 +91,15 @@ impl LineReader {
         // Java decodes the line as text, and replaces invalid bytes.
         let line = String::from_utf8_lossy(line);
         let line = line.strip_suffix('\r').unwrap_or(&line);
-        let (headers, rest) = match self.headers {
-            true => self.cut(line, line, &self.headers_delimiter, "headers delimiter")?,
-            false => (None, line),
+        let (headers, rest) = if self.headers {
+            self.cut(line, line, &self.headers_delimiter, "headers delimiter")?
+        } else {
+            (None, line)
         };
-        let (key, value) = match self.key {
-            true => self.cut(line, rest, &self.key_separator, "key separator")?,
-            false => (None, rest),
+        let (key, value) = if self.key {
+            self.cut(line, rest, &self.key_separator, "key separator")?
+        } else {
+            (None, rest)
         };
         let mut record = Record::tombstone(self.topic.clone());
         record.key = key.and_then(|key| self.unless_null(key));

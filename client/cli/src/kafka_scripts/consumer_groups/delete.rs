@@ -99,9 +99,10 @@ impl Call<'_> {
         let group = self.parsed.value(GROUP)?.unwrap_or_default();
         self.client.reach("describeTopics", output).await?;
         let mut outcomes = Outcomes::new();
-        let partitions = match self.parsed.has(super::streams::ALL_INPUT_TOPICS) {
-            true => self.input_partitions(&group, output).await?,
-            false => self.offsets_to_delete(&mut outcomes).await?,
+        let partitions = if self.parsed.has(super::streams::ALL_INPUT_TOPICS) {
+            self.input_partitions(&group, output).await?
+        } else {
+            self.offsets_to_delete(&mut outcomes).await?
         };
         let refusal = match self.client.admin.delete_offsets(&group, &partitions).await {
             Ok(each) => {

@@ -163,10 +163,9 @@ pub(super) fn or_missing(value: Option<impl ToString>) -> String {
 /// Converts an error. For a group that does not exist, uses Kafka's message instead of the broker's.
 fn not_found(name: &str, error: client::error::Error) -> JavaException {
     let exception = JavaException::from(error);
-    match exception.is_a("GroupIdNotFoundException") {
-        true => {
-            JavaException::kafka("GroupIdNotFoundException", format!("Group {name} not found."))
-        }
-        false => exception,
+    if exception.is_a("GroupIdNotFoundException") {
+        JavaException::kafka("GroupIdNotFoundException", format!("Group {name} not found."))
+    } else {
+        exception
     }
 }

@@ -68,12 +68,11 @@ impl Call<'_> {
         if self.parsed.has(TOPIC) {
             return Ok(self.named_partitions().await?);
         }
-        match self.parsed.has(FROM_FILE) {
-            true => Ok(Vec::new()),
-            false => {
-                let message = "One of the reset scopes should be defined: --all-topics, --topic.";
-                Err(Stop::Usage(message.into()))
-            }
+        if self.parsed.has(FROM_FILE) {
+            Ok(Vec::new())
+        } else {
+            let message = "One of the reset scopes should be defined: --all-topics, --topic.";
+            Err(Stop::Usage(message.into()))
         }
     }
 

@@ -44,9 +44,10 @@ impl Call<'_> {
         let option =
             if self.family == Family::Streams { super::streams::INPUT_TOPIC } else { TOPIC };
         for text in self.parsed.values(option)? {
-            match text.contains(':') {
-                true => partitions.extend(listed_partitions(&text)?),
-                false => topics.push(topic_name(&text)?),
+            if text.contains(':') {
+                partitions.extend(listed_partitions(&text)?)
+            } else {
+                topics.push(topic_name(&text)?)
             }
         }
         Ok((partitions, topics))

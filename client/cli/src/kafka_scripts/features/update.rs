@@ -70,9 +70,10 @@ fn check(changes: &[(String, i16)], command: &str) -> Result<(), JavaException> 
             "You must specify at least one feature to {command}"
         )));
     }
-    match seen.iter().any(|name| name.trim().is_empty()) {
-        true => Err(JavaException::illegal_argument("Provided feature can not be empty.")),
-        false => Ok(()),
+    if seen.iter().any(|name| name.trim().is_empty()) {
+        Err(JavaException::illegal_argument("Provided feature can not be empty."))
+    } else {
+        Ok(())
     }
 }
 

@@ -82,11 +82,10 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
     }
     let has_port =
         |server: &str| server.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    match servers.trim_end_matches(',').split(',').all(has_port) {
-        true => Ok(parsed),
-        false => {
-            let message = "Please provide valid host:port like host1:9091,host2:9092\n";
-            Err(Stop::Usage(message.into()))
-        }
+    if servers.trim_end_matches(',').split(',').all(has_port) {
+        Ok(parsed)
+    } else {
+        let message = "Please provide valid host:port like host1:9091,host2:9092\n";
+        Err(Stop::Usage(message.into()))
     }
 }

@@ -9,10 +9,7 @@ impl Parsed {
         if self.arg_count == 0 || self.has(HELP) {
             return Err(Stop::Usage(message.into()));
         }
-        match self.has(VERSION) {
-            true => Err(Stop::Version),
-            false => Ok(()),
-        }
+        if self.has(VERSION) { Err(Stop::Version) } else { Ok(()) }
     }
 
     /// Stops if one of these options is missing.

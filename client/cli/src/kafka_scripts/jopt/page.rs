@@ -14,9 +14,10 @@ impl Parser {
     pub fn page(&self) -> String {
         let mut options: Vec<Opt> = self.all().collect();
         options.sort_by_key(|option| option.name);
-        let (option, divider) = match options.iter().any(|option| option.required) {
-            true => ("Option (* = required)", "---------------------"),
-            false => ("Option", "------"),
+        let (option, divider) = if options.iter().any(|option| option.required) {
+            ("Option (* = required)", "---------------------")
+        } else {
+            ("Option", "------")
         };
         let mut rows = vec![
             (option.to_owned(), "Description".to_owned()),

@@ -100,12 +100,13 @@ impl Assignment {
             (!repeated.is_empty()).then(message)
         });
         let repeated: Vec<String> = repeated.collect();
-        match repeated.is_empty() {
-            true => Ok(self.replicas()),
-            false => Err(failed(format!(
+        if repeated.is_empty() {
+            Ok(self.replicas())
+        } else {
+            Err(failed(format!(
                 "Partition replica lists may not contain duplicate entries: {}",
                 repeated.join(". ")
-            ))),
+            )))
         }
     }
 }

@@ -49,9 +49,10 @@ pub(super) async fn execute(
     output.line(assignment::to_json(&current, &dirs));
     output.line("\nSave this to use as the --reassignment-json-file option during rollback");
     rates.set(client, &Moves { ongoing, current, targets: &targets, file: &file }, output).await?;
-    let factor = match parsed.has(KEEP_FACTOR) {
-        true => ReplicationFactor::MustStay,
-        false => ReplicationFactor::MayChange,
+    let factor = if parsed.has(KEEP_FACTOR) {
+        ReplicationFactor::MustStay
+    } else {
+        ReplicationFactor::MayChange
     };
     let wanted = targets.iter().map(|(id, replicas)| (id.clone(), Some(replicas.clone())));
     change(client, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
@@ -158,14 +159,16 @@ pub(super) async fn cancel(
         output.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
     let back = log_dirs::moving(client, &file.log_dirs).await?;
-    match back.is_empty() {
+    if back.is_empty() {
         // Like Kafka's tool, print this message without a line break.
-        true => output.text("None of the specified partition moves are active."),
-        false => log_dirs::start_moves(client, back, timeout, output).await?,
+        output.text("None of the specified partition moves are active.")
+    } else {
+        log_dirs::start_moves(client, back, timeout, output).await?
     }
-    match parsed.has(PRESERVE_THROTTLES) {
-        true => Ok(()),
-        false => throttles::clear(client, &partitions, output).await,
+    if parsed.has(PRESERVE_THROTTLES) {
+        Ok(())
+    } else {
+        throttles::clear(client, &partitions, output).await
     }
 }
 

@@ -48,25 +48,23 @@ fn brokers(list: &str) -> Result<Vec<NodeId>, JavaException> {
     let ids = list.trim_end_matches(',').split(',').map(broker_ids::parse);
     let ids = ids.collect::<Result<Vec<_>, _>>()?;
     let twice = duplicates(&ids, broker_ids::hash);
-    match twice.is_empty() {
-        true => Ok(ids),
-        false => {
-            let twice = broker_ids::bracketed(&twice);
-            Err(failed(format!("Broker list contains duplicate entries: {twice}")))
-        }
+    if twice.is_empty() {
+        Ok(ids)
+    } else {
+        let twice = broker_ids::bracketed(&twice);
+        Err(failed(format!("Broker list contains duplicate entries: {twice}")))
     }
 }
 
 fn topics(text: &str) -> Result<Vec<String>, JavaException> {
     let topics = assignment::topics(text)?;
     let twice = duplicates(&topics, |topic| string_hash(topic));
-    match twice.is_empty() {
-        true => Ok(topics),
-        false => {
-            let twice = twice.join(", ");
-            let what = "List of topics to reassign contains duplicate entries";
-            Err(failed(format!("{what}: [{twice}]")))
-        }
+    if twice.is_empty() {
+        Ok(topics)
+    } else {
+        let twice = twice.join(", ");
+        let what = "List of topics to reassign contains duplicate entries";
+        Err(failed(format!("{what}: [{twice}]")))
     }
 }
 

@@ -51,9 +51,10 @@ async fn reassign_partitions(args: &[String], output: &mut Output) -> u8 {
     };
     let Err(exception) = act(&parsed, output).await else { return 0 };
     let message = exception.message();
-    output.line(match exception.is_a("TerseException") {
-        true => message.to_owned(),
-        false => format!("Error: {message}"),
+    output.line(if exception.is_a("TerseException") {
+        message.to_owned()
+    } else {
+        format!("Error: {message}")
     });
     1
 }

@@ -21,9 +21,10 @@ pub(super) async fn verify(
     let view = client.admin.cluster().refresh(TopicSelection::All).await?;
     output.line("Status of partition reassignment:");
     for (id, target) in &targets {
-        output.line(match ongoing.contains_key(id) {
-            true => format!("Reassignment of partition {id} is still in progress."),
-            false => outcome(&view, id, target),
+        output.line(if ongoing.contains_key(id) {
+            format!("Reassignment of partition {id} is still in progress.")
+        } else {
+            outcome(&view, id, target)
         });
     }
     let locations = log_dirs::locations(client, file.log_dirs.keys().cloned()).await?;
@@ -33,9 +34,10 @@ pub(super) async fn verify(
     let (messages, done): (Vec<String>, Vec<bool>) = progress.unzip();
     output.line(messages.join("\n"));
     let is_over = ongoing.is_empty() && done.iter().all(|done| *done);
-    match is_over && !parsed.has(PRESERVE_THROTTLES) {
-        true => throttles::clear(client, &targets, output).await,
-        false => Ok(()),
+    if is_over && !parsed.has(PRESERVE_THROTTLES) {
+        throttles::clear(client, &targets, output).await
+    } else {
+        Ok(())
     }
 }
 

@@ -136,9 +136,10 @@ impl TopicPrinter<'_> {
         };
         let configs: Vec<String> = overrides(self.configs).iter().map(set).collect();
         let topic = self.topic;
-        let id = match topic.id == TopicId::ZERO {
-            true => String::new(),
-            false => format!("\tTopicId: {}", topic.id),
+        let id = if topic.id == TopicId::ZERO {
+            String::new()
+        } else {
+            format!("\tTopicId: {}", topic.id)
         };
         let replicas = topic.partitions.first().map_or(0, |first| self.replicas(first).factor());
         format!(

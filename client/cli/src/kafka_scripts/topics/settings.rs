@@ -99,9 +99,10 @@ impl ConfigDef {
 
     fn among(&self, value: &str) -> Result<(), Fault> {
         let Some(words) = self.rule.strip_prefix("among ") else { return Ok(()) };
-        match words.split(", ").any(|word| word == value) {
-            true => Ok(()),
-            false => Err((value.to_owned(), format!("String must be one of: {words}"))),
+        if words.split(", ").any(|word| word == value) {
+            Ok(())
+        } else {
+            Err((value.to_owned(), format!("String must be one of: {words}")))
         }
     }
 

@@ -31,9 +31,10 @@ pub(super) async fn run(
     if parsed.has(&SEARCHED_PARTITION) && !parsed.has(&SEARCHED_TOPIC) {
         return Err("The --partition argument requires --topic to be provided".into());
     }
-    let partitions = match parsed.has(&SEARCHED_PARTITION) {
-        true => vec![partition(parsed, &SEARCHED_TOPIC, &SEARCHED_PARTITION)?],
-        false => partitions(parsed, client, broker, output).await?,
+    let partitions = if parsed.has(&SEARCHED_PARTITION) {
+        vec![partition(parsed, &SEARCHED_TOPIC, &SEARCHED_PARTITION)?]
+    } else {
+        partitions(parsed, client, broker, output).await?
     };
     let now = clock::now();
     let timeout_ms = parsed.number(&MAX_TIMEOUT).unwrap_or(0_i64).saturating_mul(MINUTE_MS);

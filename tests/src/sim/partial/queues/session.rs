@@ -104,9 +104,10 @@ impl Session {
         };
         self.connection = Some(connection.clone());
         self.is_fetching = !wanted.is_empty();
-        let answer = match self.is_fetching {
-            true => self.fetch(&connection, acknowledge_types, wanted, appetite).await,
-            false => self.acknowledge(&connection, acknowledge_types).await,
+        let answer = if self.is_fetching {
+            self.fetch(&connection, acknowledge_types, wanted, appetite).await
+        } else {
+            self.acknowledge(&connection, acknowledge_types).await
         };
         (self.is_fetching, self.epoch) = (false, self.epoch + 1);
         if answer.is_err() {

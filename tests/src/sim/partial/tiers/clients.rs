@@ -172,9 +172,10 @@ impl Client {
         wants: impl Fn(&Book, Offset) -> bool,
     ) -> bool {
         let options = ConsumerOptions {
-            isolation: match is_committed_only {
-                true => Isolation::ReadCommitted,
-                false => Isolation::ReadUncommitted,
+            isolation: if is_committed_only {
+                Isolation::ReadCommitted
+            } else {
+                Isolation::ReadUncommitted
             },
             reset: None,
             auto_commit: None,

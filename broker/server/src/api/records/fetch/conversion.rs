@@ -48,9 +48,10 @@ impl FetchContext {
         self.limits.bytes_min = self.limits.bytes_min.min(SMALL_LEN_MAX);
         // Older consumers always list their partitions in the same order, so the limit would starve the last ones.
         let wanted = self.responder.wanted_mut();
-        let first = match self.version < ROTATES_SINCE && wanted.len() > 1 {
-            true => self.broker.platform.random.seed() as usize % wanted.len(),
-            false => 0,
+        let first = if self.version < ROTATES_SINCE && wanted.len() > 1 {
+            self.broker.platform.random.seed() as usize % wanted.len()
+        } else {
+            0
         };
         wanted.rotate_left(first);
         let mut attempt = self.read_messages(format, &memory_pool).await;

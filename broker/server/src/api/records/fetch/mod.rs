@@ -74,13 +74,14 @@ impl Api for FetchRequest {
     /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
     /// consumer's topics as they are read.
     fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
-        match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
-            true => Ok(()),
-            false => authorization.permissions.require(
+        if self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
+            Ok(())
+        } else {
+            authorization.permissions.require(
                 Operation::ClusterAction,
                 ResourceType::Cluster,
                 CLUSTER_NAME,
-            ),
+            )
         }
     }
 

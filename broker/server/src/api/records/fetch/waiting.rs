@@ -21,9 +21,10 @@ impl FetchContext {
         }
         // A fetch with a short wait would otherwise come back empty, again and again, until the store has responded.
         let remote_wait = self.broker.config().remote.fetch_max_wait;
-        let deadline = match attempt.needs_store {
-            true => deadline + remote_wait.saturating_sub(self.wait),
-            false => deadline,
+        let deadline = if attempt.needs_store {
+            deadline + remote_wait.saturating_sub(self.wait)
+        } else {
+            deadline
         };
         tokio::select! {
             biased;

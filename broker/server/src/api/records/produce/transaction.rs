@@ -65,10 +65,11 @@ impl ProduceContext {
     ) -> Result<(), ErrorCode> {
         // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
         let is_checked = self.version < TXN_V2_SINCE;
-        match is_checked && partition.may_have_ended_since(since, producer) {
+        if is_checked && partition.may_have_ended_since(since, producer) {
             // The client retries, and the coordinator is asked again.
-            true => Err(ErrorCode::NotEnoughReplicas),
-            false => Ok(()),
+            Err(ErrorCode::NotEnoughReplicas)
+        } else {
+            Ok(())
         }
     }
 }

@@ -20,9 +20,10 @@ impl Partitions {
             return Vec::new();
         }
         let topics = self.registry.topics();
-        let wanted = match named.is_empty() {
-            true => Vec::from_iter(topics.all()),
-            false => Vec::from_iter(named.iter().filter_map(|name| topics.by_name(name))),
+        let wanted = if named.is_empty() {
+            Vec::from_iter(topics.all())
+        } else {
+            Vec::from_iter(named.iter().filter_map(|name| topics.by_name(name)))
         };
         let mut described = Vec::new();
         for topic in wanted {

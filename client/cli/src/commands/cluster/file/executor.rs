@@ -206,9 +206,10 @@ fn read_password(source: Option<&Password>) -> Result<String, Failure> {
             return Err(Failure::usage("the file does not say where it is").advise(advice));
         }
     };
-    match password.is_empty() {
-        true => Err(Failure::usage(format!("{place} is empty or missing"))),
-        false => Ok(password),
+    if password.is_empty() {
+        Err(Failure::usage(format!("{place} is empty or missing")))
+    } else {
+        Ok(password)
     }
 }
 

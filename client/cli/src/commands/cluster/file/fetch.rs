@@ -63,12 +63,10 @@ async fn settings<K: Ord>(
 async fn brokers(admin: &Admin) -> Result<BTreeMap<Scope, Values>, Error> {
     let mut scopes = vec![None];
     for broker in admin.describe_cluster().await?.brokers {
-        match broker.fenced {
-            true => note(format!(
-                "warning: broker {} is down, so its own settings are unknown",
-                broker.id
-            )),
-            false => scopes.push(Some(broker.id)),
+        if broker.fenced {
+            note(format!("warning: broker {} is down, so its own settings are unknown", broker.id))
+        } else {
+            scopes.push(Some(broker.id))
         }
     }
     settings(admin, scopes, |scope| Resource::Broker(*scope)).await

@@ -173,9 +173,12 @@ impl Planner<'_> {
                 |hash: &ScramHash| held.contains(hash) && !kept.contains(hash) && may_delete(*hash);
             let password = wanted.and_then(|user| user.password.clone());
             // An old password must not stay valid for a mechanism that the file does not list.
-            let is_set = |hash: &ScramHash| match held.contains(hash) {
-                true => self.update_passwords && password.is_some() && !is_deleted(hash),
-                false => kept.contains(hash),
+            let is_set = |hash: &ScramHash| {
+                if held.contains(hash) {
+                    self.update_passwords && password.is_some() && !is_deleted(hash)
+                } else {
+                    kept.contains(hash)
+                }
             };
             let hashes: Vec<ScramHash> = ScramHash::ALL.into_iter().filter(is_set).collect();
             let deleted: Vec<ScramHash> = ScramHash::ALL.into_iter().filter(is_deleted).collect();

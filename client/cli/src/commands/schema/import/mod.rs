@@ -68,12 +68,13 @@ impl Import {
         };
         let mut signals = Signals::with_hangup();
         let copied = tokio::select! {
-            copied = Box::pin(self.repeat(&mut importer)) => copied,
-            _ = signals.next() => match self.follow && importer.journal.is_complete() {
-                true => Ok(()),
-                false => Err(stopped()),
-            },
-        };
+                    copied = Box::pin(self.repeat(&mut importer)) => copied,
+                    _ = signals.next() => if self.follow && importer.journal.is_complete() {
+        Ok(())
+        } else {
+        Err(stopped())
+        },
+                };
         let restored = tokio::select! {
             restored = importer.target.restore_modes() => restored,
             // Ctrl-C ends the wait for a registry that is down.

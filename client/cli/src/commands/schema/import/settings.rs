@@ -41,13 +41,10 @@ impl Settings {
             let wanted = findings.wanted.settings.get(&key);
             let present = findings.present.settings.get(&key);
             if !holds(present, wanted) {
-                let refusal = match present.is_none() || holds(present, self.agreed.get(&key)) {
-                    true => target.set(setting, key.1.as_deref(), wanted).await?,
-                    false => Some(format!(
-                        "it is {}, but {} in the target",
-                        json!(wanted),
-                        json!(present)
-                    )),
+                let refusal = if present.is_none() || holds(present, self.agreed.get(&key)) {
+                    target.set(setting, key.1.as_deref(), wanted).await?
+                } else {
+                    Some(format!("it is {}, but {} in the target", json!(wanted), json!(present)))
                 };
                 if let Some(why) = refusal {
                     journal.conflict(&what, &why);

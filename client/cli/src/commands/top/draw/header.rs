@@ -16,9 +16,10 @@ use crate::output::counted;
 /// Draws the line with the cluster's address, its brokers and clients, and the time between updates.
 pub(super) fn draw_title(frame: &mut Frame<'_>, area: Rect, app: &App) {
     let pause = app.facts.pause(app.page.list().kind.source()).max(app.interval);
-    let pace = match app.is_paused {
-        true => Span::styled(" PAUSED ", style(Tone::Warning).reversed()),
-        false => Span::styled(format!(" every {} ", Value::time(pause)), DIM),
+    let pace = if app.is_paused {
+        Span::styled(" PAUSED ", style(Tone::Warning).reversed())
+    } else {
+        Span::styled(format!(" every {} ", Value::time(pause)), DIM)
     };
     let first = app.bootstrap.split(',').next().unwrap_or_default();
     let address = elide(&printable(first), usize::from(area.width) / 4);

@@ -103,9 +103,10 @@ fn headings(list: &List, slots: &[Slot]) -> Line<'static> {
             continue;
         };
         let column = list.kind.columns()[index];
-        let (title, style) = match index == list.sort {
-            true => (format!("{}{}", column.title, arrow(list)), ACCENT),
-            false => (column.title.to_owned(), BOLD),
+        let (title, style) = if index == list.sort {
+            (format!("{}{}", column.title, arrow(list)), ACCENT)
+        } else {
+            (column.title.to_owned(), BOLD)
         };
         line.push_span(Span::styled(aligned(&title, column, slot.width) + GAP, style));
     }

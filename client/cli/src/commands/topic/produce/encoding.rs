@@ -146,11 +146,9 @@ impl Encoder {
 
     /// Returns whether each number that parsing may have rounded belongs to a floating-point field.
     fn allows_rounding(&self, text: &[u8]) -> bool {
-        let probe =
-            TOKENS.replace_all(text, |token: &Captures<'_>| match may_be_rounded(&token[0]) {
-                true => ONLY_A_FLOAT.to_vec(),
-                false => token[0].to_vec(),
-            });
+        let probe = TOKENS.replace_all(text, |token: &Captures<'_>| {
+            if may_be_rounded(&token[0]) { ONLY_A_FLOAT.to_vec() } else { token[0].to_vec() }
+        });
         let fits = |value| self.schema.encode(&value, self.message.as_deref()).is_ok();
         *probe == *text || serde_json::from_slice(&probe).is_ok_and(fits)
     }

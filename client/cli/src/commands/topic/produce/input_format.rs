@@ -55,9 +55,10 @@ impl InputFormat {
             end.push(b'\n');
         }
         let together = fields.iter().any(|(_, between)| between.is_empty());
-        match together {
-            false => Ok(Self { before, fields }),
-            true => Err(Failure::usage(format!("{text:?} has fields without a separator"))),
+        if together {
+            Err(Failure::usage(format!("{text:?} has fields without a separator")))
+        } else {
+            Ok(Self { before, fields })
         }
     }
 
@@ -80,9 +81,10 @@ impl InputFormat {
         rest = rest.slice(self.before.len()..);
         let last = self.fields.len() - 1;
         for (at, (field, between)) in self.fields.iter().enumerate() {
-            let length = match at == last {
-                true => rest.len(),
-                false => super::find(&rest, between).ok_or_else(mismatch)?,
+            let length = if at == last {
+                rest.len()
+            } else {
+                super::find(&rest, between).ok_or_else(mismatch)?
             };
             field.put(rest.slice(..length), &mut record)?;
             rest = rest.slice((length + between.len()).min(rest.len())..);

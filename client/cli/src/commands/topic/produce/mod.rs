@@ -116,9 +116,10 @@ impl Produce {
         // transaction. In that case, the transaction is aborted.
         let should_commit = sent.is_ok() && ended.is_ok();
         let finish = async {
-            match is_transactional {
-                true => deliveries.finish_transaction(producer, should_commit, out).await,
-                false => deliveries.finish(producer, out).await,
+            if is_transactional {
+                deliveries.finish_transaction(producer, should_commit, out).await
+            } else {
+                deliveries.finish(producer, out).await
             }
         };
         let settled = tokio::select! {
@@ -222,10 +223,7 @@ impl Produce {
     /// Converts a record with an empty value to a tombstone, if `-Z` is given.
     fn with_tombstone(&self, record: Record) -> Record {
         let is_empty = record.value.as_ref().is_some_and(Bytes::is_empty);
-        match self.tombstone && is_empty {
-            true => Record { value: None, ..record },
-            false => record,
-        }
+        if self.tombstone && is_empty { Record { value: None, ..record } } else { record }
     }
 }
 

@@ -46,9 +46,10 @@ async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     } else if parsed.has(RESET_OFFSETS) {
         let group = parsed.value(GROUP)?.unwrap_or_default();
         let plans = [(group.clone(), reset(&call, &group, output).await?)];
-        match parsed.has(EXPORT) {
-            true => output.line(plan::csv(&plans, true)),
-            false => plan::print(&plans, output),
+        if parsed.has(EXPORT) {
+            output.line(plan::csv(&plans, true))
+        } else {
+            plan::print(&plans, output)
         }
         Ok(())
     } else {
@@ -70,9 +71,10 @@ async fn reset(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan
         output.error(refusal);
         return Err(Stop::Exit(1));
     }
-    let partitions = match call.parsed.has(ALL_TOPICS) {
-        true => call.committed(group).await?.into_keys().collect(),
-        false => call.named_partitions().await?,
+    let partitions = if call.parsed.has(ALL_TOPICS) {
+        call.committed(group).await?.into_keys().collect()
+    } else {
+        call.named_partitions().await?
     };
     call.check(&partitions).await?;
     let plan = call.plan(group, &partitions, output).await?;

@@ -49,16 +49,18 @@ pub(super) async fn delete_after_reset(
     group: &GroupDescription,
     output: &mut Output,
 ) -> Result<(), Stop> {
-    let topics = match call.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
-        true => own_topics(group, output),
-        false => call.parsed.values(DELETE_INTERNAL_TOPIC)?,
+    let topics = if call.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
+        own_topics(group, output)
+    } else {
+        call.parsed.values(DELETE_INTERNAL_TOPIC)?
     };
     if let Err(exception) = delete(call, &topics).await {
-        let why = match exception.class()
+        let why = if exception.class()
             == JavaException::of_code(ErrorCode::UnknownTopicOrPartition, None).class()
         {
-            true => "because the topics do not exist.".to_owned(),
-            false => format!("due to {exception}"),
+            "because the topics do not exist.".to_owned()
+        } else {
+            format!("due to {exception}")
         };
         print_error(
             output,
