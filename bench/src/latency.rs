@@ -73,7 +73,9 @@ mod tests {
     #[test]
     fn quantiles_are_accurate_to_three_digits() {
         let mut latencies = Latencies::default();
-        (1..=1000).for_each(|ms| latencies.record(Duration::from_millis(ms)));
+        for ms in 1..=1000 {
+            latencies.record(Duration::from_millis(ms));
+        }
         assert_eq!(latencies.count(), 1000);
         assert_eq!(latencies.longest(), Duration::from_millis(1000));
         assert_eq!(latencies.mean(), Duration::from_micros(500_500));

@@ -21,6 +21,8 @@ pub fn is_cordoned(dir: &DescribeLogDirsResult) -> bool {
 
 /// Sets the flag of a log directory.
 pub fn with_cordon(mut dir: DescribeLogDirsResult, is_cordoned: bool) -> DescribeLogDirsResult {
-    dir.unknown_tagged_fields.extend(is_cordoned.then(|| (tags::CORDON, Bytes::new())));
+    if is_cordoned {
+        dir.unknown_tagged_fields.insert(tags::CORDON, Bytes::new());
+    }
     dir
 }

@@ -191,7 +191,9 @@ impl Writer {
 
     pub(crate) fn nullable_array<T>(&mut self, all: Option<&[T]>, element: impl Fn(&mut Self, &T)) {
         self.length(Width::Long, all.map(<[T]>::len));
-        all.into_iter().flatten().for_each(|one| element(self, one));
+        for one in all.into_iter().flatten() {
+            element(self, one);
+        }
     }
 
     pub(crate) fn array<T>(&mut self, all: &[T], element: impl Fn(&mut Self, &T)) {

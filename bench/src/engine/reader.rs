@@ -148,7 +148,9 @@ impl ReadingLane {
         } else {
             consumer.assign(slot.assigned.iter().cloned());
             let place = slot.options.reset.unwrap_or(OffsetAt::Start);
-            slot.assigned.iter().for_each(|partition| consumer.seek_to(partition, place));
+            for partition in slot.assigned.iter() {
+                consumer.seek_to(partition, place);
+            }
         }
         let mut positioned = 0;
         let mut lag = 0;

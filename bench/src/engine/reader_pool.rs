@@ -42,9 +42,9 @@ impl ReaderPool {
         let mut gaps = Vec::new();
         for verifier in &self.verifiers {
             let mut verifier = verifier.lock();
-            written
-                .iter()
-                .for_each(|(producer_key, numbers)| verifier.wrote(*producer_key, numbers));
+            for (producer_key, numbers) in written.iter() {
+                verifier.wrote(*producer_key, numbers);
+            }
             let mut seen = verifier.verdict();
             if is_whole || plan.writing.is_some() {
                 gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len()))

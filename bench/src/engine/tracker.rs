@@ -96,7 +96,9 @@ impl Watcher for DeliveryTracker {
         }
         if let Some(in_transaction) = &self.in_transaction {
             let mut tally = in_transaction.lock();
-            contexts.clone().for_each(|context| tally.add(context.bytes.into()));
+            for context in contexts.clone() {
+                tally.add(context.bytes.into());
+            }
         }
         if let Some(written) = &self.written {
             let mut written = written.lock();

@@ -73,18 +73,24 @@ impl Transactions {
             producer.begin_transaction()?;
             self.open = Some(Open { began: now, records: 0, is_spoiled: false });
         }
-        self.open.iter_mut().for_each(|open| open.records += 1);
+        for open in self.open.iter_mut() {
+            open.records += 1;
+        }
         Ok(())
     }
 
     /// Removes the last record, which was not accepted.
     pub(super) fn leave(&mut self) {
-        self.open.iter_mut().for_each(|open| open.records -= 1);
+        for open in self.open.iter_mut() {
+            open.records -= 1;
+        }
     }
 
     /// Marks the transaction as impossible to commit, because its last record was rejected.
     pub(super) fn spoil(&mut self) {
-        self.open.iter_mut().for_each(|open| open.is_spoiled = true);
+        for open in self.open.iter_mut() {
+            open.is_spoiled = true;
+        }
     }
 
     /// Returns the sequence number that the last record will have if its transaction commits.

@@ -132,8 +132,12 @@ impl Stats {
     pub fn merge(&mut self, other: &Self) {
         self.written.merge(other.written);
         self.read.merge(other.read);
-        other.reading.into_iter().for_each(|period| self.received(period));
-        other.errors.iter().for_each(|(why, count)| self.failed(why, *count));
+        if let Some(period) = other.reading {
+            self.received(period);
+        }
+        for (why, count) in other.errors.iter() {
+            self.failed(why, *count);
+        }
         self.response.merge(&other.response);
         self.service.merge(&other.service);
         self.delay.merge(&other.delay);

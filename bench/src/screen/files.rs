@@ -203,7 +203,9 @@ mod tests {
         let log = dir.path().join("x.hlog");
         let csv = dir.path().join("x.csv");
         let mut files = Files::create(Some(&log), Some(&csv)).expect("files");
-        (1..=2).for_each(|number| files.interval(&interval(number)).expect("it is written"));
+        for number in 1..=2 {
+            files.interval(&interval(number)).expect("it is written");
+        }
         let text = std::fs::read(&log).expect("the log");
         let entries: Vec<_> = IntervalLogIterator::new(&text).map(|e| e.expect("a line")).collect();
         let mut tags = Vec::new();

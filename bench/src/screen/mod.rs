@@ -24,7 +24,9 @@ pub(crate) struct Observers(pub(crate) Vec<Box<dyn Observer>>);
 
 impl Observer for Observers {
     fn update(&mut self, interval: &Interval, total: &Total) {
-        self.0.iter_mut().for_each(|one| one.update(interval, total));
+        for one in self.0.iter_mut() {
+            one.update(interval, total);
+        }
     }
 
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure> {

@@ -79,22 +79,24 @@ mod tests {
     use super::*;
 
     proptest! {
-        #[test]
-        fn it_behaves_like_a_set(numbers in prop::collection::vec(0u64..50, 0..100)) {
-            let mut ours = NumberSet::default();
-            let mut theirs = BTreeSet::new();
-            for number in numbers {
-                prop_assert_eq!(ours.insert(number), theirs.insert(number));
+            #[test]
+            fn it_behaves_like_a_set(numbers in prop::collection::vec(0u64..50, 0..100)) {
+                let mut ours = NumberSet::default();
+                let mut theirs = BTreeSet::new();
+                for number in numbers {
+                    prop_assert_eq!(ours.insert(number), theirs.insert(number));
+                }
+                prop_assert_eq!(ours.len(), theirs.len() as u64);
+                prop_assert_eq!(ours.end(), theirs.last().map_or(0, |last| last + 1));
+                let missing = (0..60).find(|number| !theirs.contains(number));
+                prop_assert_eq!(ours.first_gap(60).map(|(begin, _)| begin), missing);
+                let ranges: Vec<_> = ours.ranges.iter().collect();
+                let others: NumberSet = { let mut all = NumberSet::default(); for n in 10..30 {
+    all.insert(n);
+    } all };
+                let missing = theirs.iter().filter(|number| !(10..30).contains(*number)).count();
+                prop_assert_eq!(ours.missing_from(&others), missing as u64);
+                prop_assert!(ranges.windows(2).all(|pair| pair[0].1 < pair[1].0), "ranges do not touch");
             }
-            prop_assert_eq!(ours.len(), theirs.len() as u64);
-            prop_assert_eq!(ours.end(), theirs.last().map_or(0, |last| last + 1));
-            let missing = (0..60).find(|number| !theirs.contains(number));
-            prop_assert_eq!(ours.first_gap(60).map(|(begin, _)| begin), missing);
-            let ranges: Vec<_> = ours.ranges.iter().collect();
-            let others: NumberSet = { let mut all = NumberSet::default(); (10..30).for_each(|n| { all.insert(n); }); all };
-            let missing = theirs.iter().filter(|number| !(10..30).contains(*number)).count();
-            prop_assert_eq!(ours.missing_from(&others), missing as u64);
-            prop_assert!(ranges.windows(2).all(|pair| pair[0].1 < pair[1].0), "ranges do not touch");
         }
-    }
 }

@@ -19,9 +19,9 @@ fn seal(producer: u32, sequence: u64) -> Seal {
 
 fn verifier(seen: impl IntoIterator<Item = (i32, u32, u64)>) -> Verifier {
     let mut verifier = Verifier::default();
-    seen.into_iter().for_each(|(index, producer, number)| {
+    for (index, producer, number) in seen {
         verifier.saw(&partition(index), seal(producer, number));
-    });
+    }
     verifier
 }
 

@@ -66,7 +66,9 @@ impl Content {
                 let mut bytes = vec![0; POOL_BYTES.max(longest.saturating_mul(4))];
                 rng.fill_bytes(&mut bytes);
                 if *entropy < 1.0 {
-                    bytes.iter_mut().filter(|_| !rng.random_bool(*entropy)).for_each(|b| *b = b'x');
+                    for b in bytes.iter_mut().filter(|_| !rng.random_bool(*entropy)) {
+                        *b = b'x';
+                    }
                 }
                 Pool::Generated { all: bytes.into(), next: 0 }
             }

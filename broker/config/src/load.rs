@@ -103,10 +103,9 @@ pub fn load(sources: &Sources) -> Loaded {
         let known = problems.len();
         let is_applied = is_applied(key, setting, lenient, &mut problems);
         if is_stray(key, setting, has_listeners) {
-            problems
-                .iter_mut()
-                .skip(known)
-                .for_each(|problem| problem.severity = Severity::Warning);
+            for problem in problems.iter_mut().skip(known) {
+                problem.severity = Severity::Warning;
+            }
         }
         is_applied
     });

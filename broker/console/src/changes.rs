@@ -78,7 +78,9 @@ impl Changes {
                 .general
                 .extend(found.into_iter().map(|change| Change::Broker(id.get(), change)));
         }
-        diff.topics.iter().for_each(|topic| changes.add_topic(topic, old, new));
+        for topic in diff.topics.iter() {
+            changes.add_topic(topic, old, new);
+        }
         // The configuration that comes or goes with a topic is not a change of its own.
         let id = |image: &Image, name: &TopicName| image.topic(name).map(|topic| topic.id);
         let has_lasted = |name: TopicName| id(old, &name) == id(new, &name);

@@ -120,7 +120,9 @@ impl Events {
         let own =
             std::mem::take(&mut self.list).into_iter().filter(|event| event.at >= requested_at);
         (self.complete_since, self.copied_from) = (TimestampMs(copy.complete_since), Some(from));
-        copied.chain(own).for_each(|event| self.push(event));
+        for event in copied.chain(own) {
+            self.push(event);
+        }
     }
 
     fn add(&mut self, now: TimestampMs, mut changes: Changes) {

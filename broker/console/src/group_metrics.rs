@@ -43,7 +43,9 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
             continue;
         }
         page.sample(&GROUP_MEMBERS, &[&group.id], group.members as f64);
-        by_topic(group).for_each(|positions| offsets(group, positions, has_partitions, page));
+        for positions in by_topic(group) {
+            offsets(group, positions, has_partitions, page);
+        }
         times(group, page);
     }
     page.sample(&OMITTED, &["group"], omitted.len() as f64);

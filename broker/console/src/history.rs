@@ -92,7 +92,9 @@ impl Track {
             while points.len() < history.len().min(POINTS) {
                 points.push_front(Rates::default());
             }
-            points.iter_mut().rev().zip(history.iter().rev()).for_each(|(sum, one)| *sum += *one);
+            for (sum, one) in points.iter_mut().rev().zip(history.iter().rev()) {
+                *sum += *one;
+            }
         }
         Self { points, ..Self::default() }
     }
@@ -299,17 +301,23 @@ mod tests {
         let names: Vec<Arc<str>> = (0..=TOPICS_MAX).map(|at| format!("{at:04}").into()).collect();
         let mut sent = vec![1; names.len()];
         let mut point = |history: &mut History, busy: std::ops::Range<usize>| {
-            sent[busy].iter_mut().for_each(|records| *records += 1);
+            for records in sent[busy].iter_mut() {
+                *records += 1;
+            }
             let topics: Vec<_> =
                 names.iter().cloned().zip(sent.iter().copied().map(counts).map(Some)).collect();
-            (0..SAMPLES_PER_POINT).for_each(|_| history.sample(2.0, counts(0), &topics));
+            for _ in 0..SAMPLES_PER_POINT {
+                history.sample(2.0, counts(0), &topics);
+            }
         };
         let has_chart =
             |history: &History, at: usize| history.topic(&names[at]).is_some_and(Track::has_points);
         point(&mut history, 0..0);
         point(&mut history, 0..TOPICS_MAX + 1);
         assert!(has_chart(&history, 0) && !has_chart(&history, TOPICS_MAX));
-        (0..POINTS).for_each(|_| point(&mut history, 1..2));
+        for _ in 0..POINTS {
+            point(&mut history, 1..2);
+        }
         assert!(!has_chart(&history, 0) && has_chart(&history, 1));
         point(&mut history, TOPICS_MAX..TOPICS_MAX + 1);
         assert!(has_chart(&history, TOPICS_MAX));

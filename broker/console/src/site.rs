@@ -117,7 +117,9 @@ fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>, limit: usize) {
         |visitor: &Visitor| (visitor.is_admitted() == closes_admitted).then(|| visitor.tenant());
     let tenants = Vec::from_iter(open.iter().map(|(visitor, _)| candidate(visitor)));
     let mut counts = BTreeMap::<&Tenant, usize>::new();
-    tenants.iter().flatten().for_each(|tenant| *counts.entry(tenant).or_default() += 1);
+    for tenant in tenants.iter().flatten() {
+        *counts.entry(tenant).or_default() += 1;
+    }
     let most = counts.values().max();
     let has_most = |tenant: &Tenant| counts.get(tenant) == most;
     if let Some(oldest) = tenants.iter().position(|tenant| tenant.as_ref().is_some_and(has_most)) {

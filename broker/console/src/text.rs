@@ -72,7 +72,9 @@ pub(crate) fn indent(json: &str, chars_max: usize) -> String {
             let _ = write!(text, "\n{:1$}", "", depth.min(64) * 2);
         }
         text.push(c);
-        text.extend((c == ':').then_some(' '));
+        if c == ':' {
+            text.push(' ');
+        }
         (is_quoted, last) = (c == '"', c);
     }
     text

@@ -161,7 +161,9 @@ async fn measure(size: usize) {
     let random = Random::system();
     let joined =
         join_all(all.iter().map(|host| host.join_cluster(None, Vec::new(), &random))).await;
-    joined.into_iter().for_each(|joined| joined.expect("they are a majority"));
+    for joined in joined {
+        joined.expect("they are a majority");
+    }
     let first = &all[0];
     let last = &all[2];
     let mut brokers = Vec::new();
@@ -173,7 +175,9 @@ async fn measure(size: usize) {
     let began = clock.instant();
     for number in 0..size / OF_A_TOPIC {
         let made = first.submit_within(topic(number), LIMIT).await.expect("an answer");
-        made.into_iter().for_each(|made| drop(made.expect("it is new")));
+        for made in made {
+            drop(made.expect("it is new"));
+        }
     }
     until(last, |image| partitions(image) == size).await;
     let created = seconds(began);
@@ -208,7 +212,9 @@ async fn measure(size: usize) {
         "| {size} | {created:.2} | {failed_over:.2} | {taken:.3} | {:.1} | {read:.3} | {restarted:.2} |",
         snapshot.len() as f64 / 1e6
     );
-    brokers.iter().for_each(|(_, living)| living.abort());
+    for (_, living) in brokers.iter() {
+        living.abort();
+    }
     let running: Vec<_> = hosts.lock().values().cloned().collect();
     join_all(running.iter().map(|host| host.shutdown())).await;
 }

@@ -421,5 +421,7 @@ impl Role {
 
 /// Sends the replies. Receivers that have given up are ignored.
 fn send_replies(answers: impl IntoIterator<Item = engine::controller::Answered<ReplyTo>>) {
-    answers.into_iter().for_each(|(reply_to, answer)| drop(reply_to.send(answer)));
+    for (reply_to, answer) in answers {
+        drop(reply_to.send(answer));
+    }
 }

@@ -130,7 +130,9 @@ mod tests {
             Payload::Normal(Batch { records: [1, 2, 3].into() }),
             Payload::Membership(membership()),
         ];
-        payloads.into_iter().for_each(|payload| same(&Entry { log_id, payload }));
+        for payload in payloads {
+            same(&Entry { log_id, payload });
+        }
     }
 
     #[test]

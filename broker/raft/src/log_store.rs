@@ -126,7 +126,9 @@ impl RaftLogStorage<Types> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let records: Vec<_> = entries.into_iter().map(JournalRecord::Entry).collect();
-        records.iter().for_each(|record| self.add(record.clone()));
+        for record in records.iter() {
+            self.add(record.clone());
+        }
         self.writer.write(records, Done::Entries(callback));
         Ok(())
     }

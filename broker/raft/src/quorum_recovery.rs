@@ -37,10 +37,9 @@ impl StoppedLog {
     pub fn keep_only(mut self, me: DirectoryId) -> io::Result<()> {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
-        members
-            .keys()
-            .filter(|id| **id != me)
-            .for_each(|id| self.log.known.note(*id, DurableState::abandoned(me)));
+        for id in members.keys().filter(|id| **id != me) {
+            self.log.known.note(*id, DurableState::abandoned(me));
+        }
         let membership = Membership::new(vec![BTreeSet::from([me])], members)
             .map_err(|error| io::Error::other(error.to_string()))?;
         let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);

@@ -108,7 +108,9 @@ impl Quorum {
         let random = Random::seeded(seed);
         let joined =
             join_all(hosts.iter().map(|host| host.join_cluster(None, Vec::new(), &random)));
-        joined.await.into_iter().for_each(|joined| joined.expect("a majority is running"));
+        for joined in joined.await {
+            joined.expect("a majority is running");
+        }
         register(&quorum.hosts()[0]).await;
         quorum
     }

@@ -107,7 +107,9 @@ impl StateMachine {
             EntryPayload::Blank => {}
             EntryPayload::Normal(batch) => {
                 let records: Vec<Record> = framing::decode(&batch.records)?;
-                records.iter().for_each(|record| applied.image.fold(record));
+                for record in records.iter() {
+                    applied.image.fold(record);
+                }
                 self.unsaved.fetch_add(batch.records.len() as u64, Ordering::Relaxed);
             }
             EntryPayload::Membership(membership) => {
@@ -149,7 +151,9 @@ impl RaftStateMachine<Types> for StateMachine {
             *current = applied;
         }
         // The image is published before the requests are answered.
-        waiting.into_iter().for_each(|responder| responder.send(()));
+        for responder in waiting {
+            responder.send(());
+        }
         Ok(())
     }
 

@@ -205,14 +205,16 @@ impl WriteBatch {
         if let Err(error) = &outcome {
             tracing::error!(%error, "cannot write the metadata log; it accepts no more writes");
         }
-        journal
-            .iter()
-            .for_each(|journal| free_bytes.store(journal.preallocate(), Ordering::Relaxed));
+        for journal in journal.iter() {
+            free_bytes.store(journal.preallocate(), Ordering::Relaxed);
+        }
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
             // Must precede the replies: other nodes must never learn of a state that is ahead of `synced`.
             *synced.lock() = journal.state();
         }
-        written.into_iter().for_each(|done| done.tell(&outcome));
+        for done in written {
+            done.tell(&outcome);
+        }
         reserved.into_iter().for_each(tell);
         match (outcome, journal) {
             // The cleanup runs after the replies, because no request waits for it.

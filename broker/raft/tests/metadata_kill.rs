@@ -112,12 +112,16 @@ fn live(dir: PathBuf) {
             transport: Arc::new(NoTransport),
         };
         let host = RaftHost::start(AnyDisk::OS, options, deps).await.expect("the log opens");
-        host.image().topics().iter().for_each(|topic| say(&format!("found {}", topic.name)));
+        for topic in host.image().topics().iter() {
+            say(&format!("found {}", topic.name));
+        }
         register(&host).await;
         say("serving");
         loop {
             let topics = futures::future::join_all((0..3).map(|_| create(&host))).await;
-            topics.iter().for_each(|name| say(&format!("acknowledged {name}")));
+            for name in topics.iter() {
+                say(&format!("acknowledged {name}"));
+            }
         }
     });
 }

@@ -137,8 +137,12 @@ async fn run<T: Send + 'static>(
 
 impl Snapshot {
     fn extended(mut self, part: Part) -> Self {
-        part.records.into_iter().for_each(|record| self.catalog.apply_parsed(record));
-        part.unreadable.into_iter().for_each(|offset| self.catalog.record_unreadable(offset));
+        for record in part.records {
+            self.catalog.apply_parsed(record);
+        }
+        if let Some(offset) = part.unreadable {
+            self.catalog.record_unreadable(offset);
+        }
         Self { catalog: self.catalog, cursor: part.next, losses: part.losses }
     }
 }

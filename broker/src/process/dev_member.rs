@@ -163,7 +163,9 @@ fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec
         "schema.registry.enable=true".to_owned(),
     ];
     // The following ports are the defaults of Confluent's REST proxy and of Kafka Connect, so the other brokers leave them free.
-    settings.extend((id == 1).then(|| format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}")));
+    if id == 1 {
+        settings.push(format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}"));
+    }
     let own = |setting: &String| own_port(setting, id).unwrap_or_else(|| setting.clone());
     settings.extend(options.overrides.iter().map(own));
     settings

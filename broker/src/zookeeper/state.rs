@@ -45,7 +45,9 @@ impl State {
         self.store = store;
         self.generation += 1;
         self.log_bytes = 0;
-        self.connections.values().for_each(|wake| wake.notify_one());
+        for wake in self.connections.values() {
+            wake.notify_one();
+        }
     }
 
     /// Applies an entry, fires its watches, and passes its outcome to the request that waits for it.
@@ -78,7 +80,9 @@ impl State {
         for event in events {
             let notified = self.watches.fire(event);
             let wakes = notified.iter().filter_map(|id| self.connections.get(id));
-            wakes.for_each(|wake| wake.notify_one());
+            for wake in wakes {
+                wake.notify_one();
+            }
         }
     }
 }

@@ -110,7 +110,9 @@ impl Admin {
         let mut each: Each<TopicName, TopicDescription> = Vec::with_capacity(topics.len());
         loop {
             let response = connection.call(&request).await?;
-            response.topics.iter().for_each(|topic| gather(&mut each, topic));
+            for topic in response.topics.iter() {
+                gather(&mut each, topic);
+            }
             let Some(next) = response.next_cursor else { return Ok(each) };
             let cursor = Cursor::default()
                 .with_topic_name(next.topic_name)

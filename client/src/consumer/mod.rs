@@ -121,7 +121,9 @@ impl Consumer {
         (self.membership, self.unfinished) = (None, None);
         self.pending = PendingRequests::default();
         self.positions = Positions::default();
-        partitions.into_iter().for_each(|partition| self.positions.add(partition));
+        for partition in partitions {
+            self.positions.add(partition);
+        }
     }
 
     /// Joins the group to consume its share of these topics. Topics that do not exist yet are included once they do.

@@ -95,7 +95,9 @@ impl Consumer {
             self.unassign(&revoked);
             self.listener.revoked(&revoked);
         }
-        added.iter().cloned().for_each(|partition| self.positions.add(partition));
+        for partition in added.iter().cloned() {
+            self.positions.add(partition);
+        }
         tracing::debug!(?added, ?revoked, "received a new assignment");
         self.listener.assigned(&added);
         self.subscribed.joined(&self.cluster.view());
@@ -105,7 +107,9 @@ impl Consumer {
     }
 
     fn unassign(&mut self, partitions: &[TopicPartition]) {
-        partitions.iter().for_each(|partition| self.positions.remove(partition));
+        for partition in partitions.iter() {
+            self.positions.remove(partition);
+        }
     }
 
     fn lose_partitions(&mut self) {

@@ -201,7 +201,9 @@ pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
 fn visit(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
     if let Some(name) = name.strip_prefix(HEADER) {
         let named = record.headers.iter().filter(|header| header.key == name.as_bytes());
-        named.filter_map(|header| header.value.as_deref()).for_each(|text| each(text, true));
+        for text in named.filter_map(|header| header.value.as_deref()) {
+            each(text, true);
+        }
     } else if let Some(json) = record.value.as_deref().and_then(Json::document) {
         json.visit(name, &mut |value| each(&value.text(), value.is_string()));
     }

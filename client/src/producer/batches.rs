@@ -168,7 +168,9 @@ impl Batches {
         error: &Error,
     ) {
         let chosen = self.queues.iter_mut().filter(|(partition, _)| which(partition));
-        chosen.for_each(|(_, queue)| queue.record_blocked(error.clone()));
+        for (_, queue) in chosen {
+            queue.record_blocked(error.clone());
+        }
     }
 }
 

@@ -308,7 +308,9 @@ impl Queue {
     fn close_gap(&mut self) {
         if let Some((refused, sequence)) = self.gap.take() {
             let behind = self.waiting.iter_mut().filter(|batch| batch.number > refused);
-            behind.for_each(|batch| batch.stamp(None));
+            for batch in behind {
+                batch.stamp(None);
+            }
             self.next_sequence = sequence;
         }
     }
@@ -322,7 +324,9 @@ impl Queue {
         if stamped && !self.broken {
             return;
         }
-        self.waiting.iter_mut().for_each(|batch| batch.stamp(None));
+        for batch in self.waiting.iter_mut() {
+            batch.stamp(None);
+        }
         self.identity = current;
         self.established = false;
         self.next_sequence = Sequence(0);
@@ -463,7 +467,9 @@ mod tests {
         }
         let mut taken = story.take_all();
         let oldest = taken.remove(0);
-        taken.into_iter().for_each(|later| story.ack(later));
+        for later in taken {
+            story.ack(later);
+        }
         assert!(story.take_all().is_empty());
         story.ack(oldest);
         assert_eq!(story.take_all().len(), 4);

@@ -90,7 +90,9 @@ pub(super) async fn keep(
         // The exact position must be visible first, and its marker may still be on its way.
         let partitions = Vec::from_iter(position.keys().cloned());
         fetch(admin, &position_group(group), &partitions, Isolation::ReadCommitted).await?;
-        position.values_mut().for_each(|it| it.metadata.push_str(UNFINISHED));
+        for it in position.values_mut() {
+            it.metadata.push_str(UNFINISHED);
+        }
     }
     let copy = copy_group(group);
     let committed = admin.commit_offsets_for(&copy, &position, Some(KEPT_FOR)).await;

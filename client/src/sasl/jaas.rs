@@ -153,7 +153,9 @@ mod tests {
         let jaas = Jaas::parse(line).expect("a good line");
         assert_eq!(jaas.module, "x.PlainLoginModule");
         let options = [("username", "a d\"a"), ("password", "plain"), ("user_bob", "b;=")];
-        options.iter().for_each(|(name, value)| assert_eq!(jaas.get(name), Some(*value)));
+        for (name, value) in options.iter() {
+            assert_eq!(jaas.get(name), Some(*value));
+        }
     }
 
     #[test]

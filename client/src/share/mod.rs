@@ -190,7 +190,9 @@ impl ShareConsumer {
             }
             if self.refresh_at.take_if(|at| *at <= Instant::now()).is_some() {
                 drop(timeout(REFRESH_WAIT_MAX, self.cluster.refresh_known()).await);
-                self.sessions.values_mut().for_each(|session| session.is_paused = false);
+                for session in self.sessions.values_mut() {
+                    session.is_paused = false;
+                }
             }
             if Instant::now() >= deadline {
                 return Ok(Vec::new());
@@ -267,7 +269,9 @@ impl ShareConsumer {
                 ),
             }
         }
-        wanted.keys().for_each(|leader| _ = self.sessions.entry(*leader).or_default());
+        for leader in wanted.keys() {
+            _ = self.sessions.entry(*leader).or_default();
+        }
         for (leader, session) in &mut self.sessions {
             let partitions = wanted.remove(leader).unwrap_or_default();
             if let Some(request) =

@@ -34,10 +34,9 @@ pub(super) fn decode(
                 while let Some((passed, _)) =
                     acquired.next_if(|(range, _)| range.end <= offset.get())
                 {
-                    Some(passed)
-                        .filter(|it| !it.is_empty())
-                        .into_iter()
-                        .for_each(|gap| note(gap, AcknowledgeType::Gap));
+                    if let Some(gap) = Some(passed).filter(|it| !it.is_empty()) {
+                        note(gap, AcknowledgeType::Gap);
+                    }
                 }
                 let Some((range, count)) = acquired.peek_mut() else { break };
                 if range.start < offset.get() {
@@ -65,9 +64,9 @@ pub(super) fn decode(
     );
     let acknowledge_type =
         if decoded.is_ok() { AcknowledgeType::Gap } else { AcknowledgeType::Release };
-    acquired
-        .filter(|(range, _)| !range.is_empty())
-        .for_each(|(range, _)| note(range, acknowledge_type));
+    for (range, _) in acquired.filter(|(range, _)| !range.is_empty()) {
+        note(range, acknowledge_type);
+    }
     decoded.map_err(|error| {
         Error::refused(
             format!("read {partition}"),

@@ -116,10 +116,9 @@ impl Session {
         );
         let mut forgotten = Vec::new();
         if fetches {
-            wanted
-                .keys()
-                .filter(|place| !self.partitions.contains_key(place))
-                .for_each(|place| _ = named.entry(*place).or_default());
+            for place in wanted.keys().filter(|place| !self.partitions.contains_key(place)) {
+                _ = named.entry(*place).or_default();
+            }
             let unwanted = self
                 .partitions
                 .keys()
@@ -158,10 +157,9 @@ impl Session {
         self.in_flight = None;
         let results =
             std::mem::replace(&mut exchange.response, Ok(Vec::new())).unwrap_or_else(|error| {
-                exchange
-                    .outcomes
-                    .values_mut()
-                    .for_each(|outcome| outcome.result = Err(error.clone()));
+                for outcome in exchange.outcomes.values_mut() {
+                    outcome.result = Err(error.clone());
+                }
                 exchange.is_last = true;
                 errors.push(error);
                 Vec::new()

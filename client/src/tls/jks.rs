@@ -76,7 +76,9 @@ fn utf16(password: &str) -> Vec<u8> {
 
 fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
     let mut digest = Context::new(&SHA1_FOR_LEGACY_USE_ONLY);
-    parts.iter().for_each(|part| digest.update(part));
+    for part in parts.iter() {
+        digest.update(part);
+    }
     digest.finish().as_ref().try_into().expect("it has this length")
 }
 

@@ -47,7 +47,9 @@ impl Chunks {
             return self.0.pop().unwrap_or_default();
         }
         let mut joined = BytesMut::with_capacity(self.len());
-        self.0.iter().for_each(|piece| joined.extend_from_slice(piece));
+        for piece in self.0.iter() {
+            joined.extend_from_slice(piece);
+        }
         joined.freeze()
     }
 }

@@ -89,7 +89,9 @@ with_apis!(round_trip);
 #[test]
 fn every_captured_frame_decodes_and_encodes_to_the_same_bytes() {
     assert!(Golden::all().count() > 90);
-    Golden::all().for_each(|golden| round_trip(&golden));
+    for golden in Golden::all() {
+        round_trip(&golden);
+    }
 }
 
 #[test]

@@ -76,7 +76,9 @@ impl Planner {
             let mut found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
             while let Some((to, (given, taken))) = found.take() {
                 self.hand_over(given, from, to);
-                taken.into_iter().for_each(|taken| self.hand_over(taken, to, from));
+                if let Some(taken) = taken {
+                    self.hand_over(taken, to, from);
+                }
                 has_changed = true;
                 // A pass for each small exchange would take too long.
                 if kind == MoveKind::WarmLeaders && self.nodes[to].load.traffic < average {

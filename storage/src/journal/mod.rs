@@ -248,7 +248,9 @@ impl<T: Clone> Journal<T> {
     /// This blocks.
     pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<T>> {
         let segments = lock(&self.backlog).advance(elapsed, self.pool.capacity_bytes());
-        segments.iter().for_each(|segment| segment.start_writeback());
+        for segment in segments.iter() {
+            segment.start_writeback();
+        }
         lock(&self.backlog).take_due()
     }
 

@@ -65,7 +65,9 @@ impl Replay {
             let name = path.join(entry.name);
             let len = disk.open(&name, OpenMode::Read).and_then(|it| it.read_at(&mut buffer, 0));
             let len = len.map_err(|why| io::Error::other(format!("{}: {why}", name.display())))?;
-            whole.extend((len == file_bytes).then_some(file));
+            if len == file_bytes {
+                whole.push(file);
+            }
             found.extend(blocks(&buffer[..len], salt).map(|it| (it.header.sequence, (file, it))));
         }
         let mut logs = BTreeMap::<_, Vec<_>>::new();

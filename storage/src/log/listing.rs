@@ -65,7 +65,9 @@ impl Listing {
                 // Later ids sort last.
                 let earlier = LogId::parse(&entry.name).and_then(|id| listing.id.replace(id));
                 listing.leftovers.extend(earlier.map(LogId::file_name));
-                listing.leftovers.extend(entry.name.ends_with(".tmp").then_some(entry.name));
+                if entry.name.ends_with(".tmp") {
+                    listing.leftovers.push(entry.name);
+                }
                 continue;
             };
             let len = || disk.info(&dir.join(&entry.name)).map(|info| info.len);

@@ -102,11 +102,15 @@ impl Log {
         // Compactions and repairs that are in progress must not swap in files from the old directory.
         *self.unsynced.truncations() += 1;
         // This must precede the rename: a reader would mistake a missing index of aborted transactions for an empty one.
-        self.sealed.iter().for_each(|sealed| sealed.segment.retire());
+        for sealed in self.sealed.iter() {
+            sealed.segment.retire();
+        }
         self.active.segment().retire();
         rename().inspect_err(|error| match error {
             RelocateError::Copy(_) => {
-                self.sealed.iter().for_each(|sealed| sealed.segment.reinstate(Some(sealed.size)));
+                for sealed in self.sealed.iter() {
+                    sealed.segment.reinstate(Some(sealed.size));
+                }
                 self.active.segment().reinstate(None);
             }
             RelocateError::Rename(_) => self.fence(),

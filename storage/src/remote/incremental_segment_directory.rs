@@ -37,7 +37,9 @@ impl IncrementalSegmentDirectory {
     /// Returns the bytes that precede the batches.
     pub fn encode(&self) -> Bytes {
         let mut body = vec![VERSION, PLAIN];
-        self.0.iter().for_each(|slice| slice.put(&mut body));
+        for slice in self.0.iter() {
+            slice.put(&mut body);
+        }
         let crc = crc32fast::hash(&body).to_be_bytes();
         [MAGIC.as_slice(), crc.as_slice(), body.as_slice()].concat().into()
     }

@@ -198,7 +198,9 @@ mod tests {
         assert_eq!((log.start, ranges(&log)), (Offset(25), vec![(20, 45)]));
 
         let mut copy = RemoteLog::default();
-        log.to_updates().iter().for_each(|update| copy.apply(update));
+        for update in log.to_updates().iter() {
+            copy.apply(update);
+        }
         assert_eq!(copy, log);
     }
 
@@ -218,7 +220,9 @@ mod tests {
         assert_eq!((&log, log.start, ranges(&log)), (&replaced, Offset(0), vec![(0, 10)]));
 
         let mut copy = RemoteLog::default();
-        log.to_updates().iter().for_each(|update| copy.apply(update));
+        for update in log.to_updates().iter() {
+            copy.apply(update);
+        }
         assert_eq!(copy, log);
 
         let mut history = RemoteLog::default();

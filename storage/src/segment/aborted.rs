@@ -101,7 +101,9 @@ impl Segment {
         let mut aborted = lock(&self.aborted);
         let last = index.entries().last().map(|last| last.marker_offset);
         let unsaved = aborted.unsaved.iter().filter(|one| Some(one.marker_offset) > last);
-        unsaved.for_each(|one| index.push(*one));
+        for one in unsaved {
+            index.push(*one);
+        }
         let index = Arc::new(index);
         aborted.known = match index.entries() {
             [] => Known::Nothing,

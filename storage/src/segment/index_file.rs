@@ -151,7 +151,9 @@ mod tests {
         let disk = MemDisk::new().any();
         let path = Path::new("index");
         let mut bytes = Vec::new();
-        entries.iter().for_each(|entry| entry.write(Offset::ZERO, &mut bytes));
+        for entry in entries.iter() {
+            entry.write(Offset::ZERO, &mut bytes);
+        }
         write_entries(&disk, path, 0, &bytes).expect("written");
         IndexFile::new(OpenFiles::new(disk, Budget::default()).slot(path), Offset::ZERO)
     }

@@ -145,7 +145,9 @@ impl Segment {
         }
         *lock(&copy.largest) = self.known_largest();
         copy.set_snapshot_bytes(self.snapshot_bytes());
-        self.written.get().into_iter().for_each(|time| copy.record_write(time));
+        if let Some(time) = self.written.get() {
+            copy.record_write(time);
+        }
         copy
     }
 

@@ -79,7 +79,9 @@ impl AbortedTransaction {
     /// Formats entries as the content of a file, or a part of it.
     pub fn to_bytes<'a>(entries: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
         let mut bytes = Vec::new();
-        entries.into_iter().for_each(|entry| entry.write(&mut bytes));
+        for entry in entries {
+            entry.write(&mut bytes);
+        }
         bytes
     }
 
@@ -209,7 +211,9 @@ mod tests {
 
     fn index(entries: &[AbortedTransaction]) -> TxnIndex {
         let mut index = TxnIndex::default();
-        entries.iter().for_each(|entry| index.push(*entry));
+        for entry in entries.iter() {
+            index.push(*entry);
+        }
         index
     }
 

@@ -141,7 +141,9 @@ impl World {
         match outcome {
             Outcome::Commit => {
                 let his = self.written.iter_mut().filter(|one| one.open == Some(producer));
-                his.for_each(|one| one.open = None);
+                for one in his {
+                    one.open = None;
+                }
             }
             Outcome::Abort => self.written.retain(|one| one.open != Some(producer)),
         }
@@ -252,7 +254,9 @@ fn searching_aborted_transactions_in_a_deleted_segment_fails() {
     let mut world = World::new();
     world.write(1, 0, true);
     world.end(1, Outcome::Abort);
-    (0..20).for_each(|at| world.write(0, at % 4, true));
+    for at in 0..20 {
+        world.write(0, at % 4, true);
+    }
     flush(&mut world.log);
     world.log = open(&world.disk.any(), config());
     world.replicated();

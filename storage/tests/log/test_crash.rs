@@ -51,7 +51,9 @@ struct Expected {
 impl Expected {
     /// Lowers the recovery points in the checkpoints before a truncation.
     fn lower_points(&mut self, end: Offset) -> std::io::Result<()> {
-        self.points.iter_mut().for_each(|point| *point = end.get().min(*point));
+        for point in self.points.iter_mut() {
+            *point = end.get().min(*point);
+        }
         Ok(())
     }
 }
@@ -337,7 +339,9 @@ fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
         append(&mut log, 0);
         let end = log.close().expect("closed");
         let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
-        (1..9).for_each(|time| append(&mut log, time));
+        for time in 1..9 {
+            append(&mut log, time);
+        }
         disk.crash(seed);
         let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(false, end));
         let found = read_all(&log, Offset::ZERO);

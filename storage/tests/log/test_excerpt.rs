@@ -112,7 +112,9 @@ fn an_excerpt_fails_after_a_truncation() {
 #[test]
 fn an_excerpt_leaves_a_cold_log_cold() {
     let mut log = written(&MemDisk::new());
-    (0..10).for_each(|_| log.evict_idle());
+    for _ in 0..10 {
+        log.evict_idle();
+    }
     assert!(!log.is_warm());
     read_rest(log.excerpt(Offset::ZERO), 0, 400).expect("read");
     assert!(!log.is_warm());

@@ -136,7 +136,9 @@ fn opening_kafkas_partition_uses_the_snapshot_from_its_clean_shutdown() {
 fn the_aborted_transactions_are_those_of_kafkas_index() {
     let (_, completed) = replayed("txn-0", Offset(12));
     let mut index = TxnIndex::default();
-    completed.iter().filter_map(AbortedTransaction::of).for_each(|entry| index.push(entry));
+    for entry in completed.iter().filter_map(AbortedTransaction::of) {
+        index.push(entry);
+    }
     let written = AbortedTransaction::to_bytes(index.entries());
     let kafkas = read("txn-0/00000000000000000002.txnindex");
     assert_eq!(written, kafkas);

@@ -55,7 +55,9 @@ fn missing_records_are_reported() {
     for clean in [true, false] {
         let remove = |bases: &'static [i64]| {
             move |disk: &MemDisk| {
-                bases.iter().for_each(|base| disk.remove_file(&segment(*base)).expect("removed"));
+                for base in bases.iter() {
+                    disk.remove_file(&segment(*base)).expect("removed");
+                }
             }
         };
         assert_eq!(missed(clean, 0, |_| ()), None);

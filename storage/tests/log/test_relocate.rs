@@ -195,13 +195,17 @@ fn a_log_stays_in_service_if_its_dir_has_no_room_for_the_new_name() {
     let expected = content(&log);
     let mut mover = Mover::begin(&a, &b).expect("it begins");
     // Closes the files, so that they have to be opened again afterwards.
-    (0..2).for_each(|_| log.evict_idle());
+    for _ in 0..2 {
+        log.evict_idle();
+    }
     let refused = log.relocate(&mut mover.copy, &b.partition_path(&partition()), || {
         disk.inject(Fault::Name, 1);
         mover.folders.commit(&a).map(drop)
     });
     assert!(matches!(refused, Err(RelocateError::Copy(_))), "{refused:?}");
-    (0..2).for_each(|_| log.evict_idle());
+    for _ in 0..2 {
+        log.evict_idle();
+    }
     assert_eq!(content(&log), expected);
     log.append_leader(vec![batch(&[1], 10)], by(100)).expect("appended");
     mover.switch(&mut log).expect("a second attempt succeeds");

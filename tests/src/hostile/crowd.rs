@@ -282,11 +282,15 @@ impl Writer {
                 self.out.extend_from_slice(bytes);
             }
             Node::Struct { is_nullable, fields } => {
-                self.out.extend(is_nullable.then_some(1_u8));
+                if *is_nullable {
+                    self.out.push(1_u8);
+                }
                 for field in fields {
                     self.write(field, place);
                 }
-                self.out.extend(self.is_flexible.then_some(0_u8));
+                if self.is_flexible {
+                    self.out.push(0_u8);
+                }
             }
             Node::List { length, element } => {
                 let indexes = length.indexes(self.count);

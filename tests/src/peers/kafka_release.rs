@@ -27,7 +27,9 @@ impl KafkaRelease {
         let scala = if is_before_2_4 { "2.12" } else { "2.13" };
         let broker = format!("org.apache.kafka:kafka_{scala}:{release}");
         let mut artifacts = vec![broker.as_str(), commands::JAVA_LOGGER, LOG4J];
-        artifacts.extend(is_before_2_4.then_some(ZOOKEEPER));
+        if is_before_2_4 {
+            artifacts.push(ZOOKEEPER);
+        }
         Ok(Self { jars: commands::maven(&format!("kafka-broker-{release}"), &artifacts)? })
     }
 

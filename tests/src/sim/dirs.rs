@@ -160,7 +160,9 @@ pub(super) async fn lose_last(
         process.die(Crash::Killed);
         let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir));
         let journal = folders.filter(|folder| folder.to_string_lossy().contains(JOURNAL));
-        journal.for_each(|folder| process.disk.restore(&folder, None));
+        for folder in journal {
+            process.disk.restore(&folder, None);
+        }
     }
     world.network.heal(&ways, Trouble::Silence);
     fleet.start().await;
@@ -171,7 +173,9 @@ pub(super) async fn lose_last(
 /// must report that it has lost data.
 async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     if is_blackout {
-        fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));
+        for process in fleet.processes.iter_mut() {
+            process.die(Crash::PowerCut);
+        }
     }
     sleep(away).await;
     fleet.start().await;

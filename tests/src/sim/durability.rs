@@ -192,7 +192,9 @@ impl Durability {
                 let of = TopicPartition { topic: topic.name.clone(), partition };
                 // A leader may be proposing to shrink the ISR to itself. The other replicas then become ineligible, although they have
                 // every record.
-                led.extend((held.leader == Some(id)).then(|| of.clone()));
+                if held.leader == Some(id) {
+                    led.push(of.clone());
+                }
                 let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
                 if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
                     last.push((of, held));

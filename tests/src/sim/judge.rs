@@ -104,9 +104,13 @@ fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_alone: bool) -> St
     let executable = if is_short { "sim" } else { "scenarios" };
     let mut text = String::new();
     if is_alone {
-        outcome.events.iter().for_each(|event| text.push_str(&format!("{event}\n")));
+        for event in outcome.events.iter() {
+            text.push_str(&format!("{event}\n"));
+        }
     }
-    outcome.violations.iter().take(5).for_each(|found| text.push_str(&format!("  {found}\n")));
+    for found in outcome.violations.iter().take(5) {
+        text.push_str(&format!("  {found}\n"));
+    }
     let seed = outcome.seed;
     format!(
         "{text}seed {seed} broke a promise. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test --workspace --test {executable} {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"

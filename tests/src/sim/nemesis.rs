@@ -29,7 +29,9 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
     let mut fault_counts = FaultCounts::new();
     for (number, PlannedFault { at, kind, fault, victim }) in plan.faults.iter().enumerate() {
         fleet.supervise(began + *at).await;
-        world.disks.iter().for_each(|disk| disk.set_time(world.date()));
+        for disk in world.disks.iter() {
+            disk.set_time(world.date());
+        }
         let victim = victim % fleet.processes.len();
         world.note(Event::Struck(format!("{fault:?} at {}", fleet.processes[victim].host)));
         let has_struck = strike(world, fleet, victim, *fault).await;
@@ -48,7 +50,9 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
     for disk in &world.disks {
         disk.set_latency(Work::Sync, Duration::ZERO);
         disk.set_capacity(None);
-        world.shape.dirs().for_each(|dir| disk.set_room(&dir, None));
+        for dir in world.shape.dirs() {
+            disk.set_room(&dir, None);
+        }
     }
     if fleet.processes.len() > 1 {
         correct_dates(fleet, true).await;
@@ -200,7 +204,9 @@ async fn cut_all_power(
     victim_away: Duration,
 ) {
     let before = world.metadata.image();
-    fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));
+    for process in fleet.processes.iter_mut() {
+        process.die(Crash::PowerCut);
+    }
     world.durability.check(world);
     sleep(away).await;
     let id = fleet.processes[victim].id;

@@ -176,7 +176,9 @@ impl Network {
             let concerns = |host| link.routes.iter().any(|route| route.from == host);
             of.is_none_or(concerns) && state.rng.random_bool(share)
         });
-        cut.iter().for_each(|link| link.task.abort());
+        for link in cut.iter() {
+            link.task.abort();
+        }
         state.links = kept;
         cut.len()
     }
@@ -213,7 +215,9 @@ impl Network {
         let mut state = self.0.lock();
         state.troubles.clear();
         let routes = state.links.iter().flat_map(|link| &link.routes);
-        routes.for_each(|route| *route.stalled.lock() = Instant::now());
+        for route in routes {
+            *route.stalled.lock() = Instant::now();
+        }
     }
 
     /// Returns the network as the current process of this host sees it, until that process ends.

@@ -172,10 +172,14 @@ impl Plan {
         if is_cluster {
             let fetchers = [2, 1, 3, 2, 4][(seed % 5) as usize];
             plan.settings.push(format!("num.replica.fetchers={fetchers}"));
-            plan.operator.actions.extend((seed % 7 < 2).then_some(Action::ChangeFetchers));
+            if seed % 7 < 2 {
+                plan.operator.actions.push(Action::ChangeFetchers);
+            }
         }
         // A topic that is deleted at once does not pass through the trash.
-        plan.settings.extend(seed.is_multiple_of(2).then(|| "topic.delete.delay.ms=0".into()));
+        if seed.is_multiple_of(2) {
+            plan.settings.push("topic.delete.delay.ms=0".into());
+        }
         // It has random numbers of its own, because the plans of links are derived from this one.
         plan.queue = seed
             .is_multiple_of(3)

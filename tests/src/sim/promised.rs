@@ -145,10 +145,14 @@ mod tests {
     fn a_deletion_releases_the_same_records_whenever_they_are_acknowledged() {
         for prompt in 0..=4 {
             let mut promised = Promised::default();
-            (0..prompt).for_each(|offset| acknowledge(&mut promised, offset, EARLIER));
+            for offset in 0..prompt {
+                acknowledge(&mut promised, offset, EARLIER);
+            }
             promised.release(Offset(2), ASKED);
             promised.release(Offset(1), LATER);
-            (prompt..4).for_each(|offset| acknowledge(&mut promised, offset, EARLIER));
+            for offset in prompt..4 {
+                acknowledge(&mut promised, offset, EARLIER);
+            }
             assert_eq!(required(&promised), [2, 3], "{prompt} were acknowledged before it");
         }
     }

@@ -80,6 +80,8 @@ impl Queue {
             letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
         let broken = events(EVENTS)
             .filter_map(|of| self.ledger.violation(log(&of), &letters, self.plan.has_key_order));
-        broken.for_each(|what| world.broken(what));
+        for what in broken {
+            world.broken(what);
+        }
     }
 }

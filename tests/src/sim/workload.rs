@@ -222,7 +222,9 @@ impl Workload {
         if timeout(TIMEOUT, drained(&self.admin, COPIERS, last)).await.is_err() {
             world.broken("the copiers do not copy all records");
         }
-        events(COPIES).for_each(|of| world.note(Event::Struck(replicas::describe(world, &of))));
+        for of in events(COPIES) {
+            world.note(Event::Struck(replicas::describe(world, &of)));
+        }
         let all = events(COPIES).collect();
         read(world, &self.admin, all, Isolation::ReadCommitted).await.unwrap_or_default()
     }

@@ -50,7 +50,9 @@ impl World {
     fn with_history(seed: u64, shape: Shape, history: History) -> Self {
         let disk = || {
             let disk = MemDisk::new();
-            shape.dirs().for_each(|dir| disk.mount(&dir));
+            for dir in shape.dirs() {
+                disk.mount(&dir);
+            }
             disk
         };
         Self {

@@ -45,7 +45,9 @@ impl Host {
         let mut out = Effects::new();
         self.coordinator.handle(Now { instant: self.now, wall: TimestampMs(1) }, input, &mut out);
         let (records, mut outputs) = out.into_parts();
-        records.iter().for_each(|record| self.coordinator.apply(record));
+        for record in records.iter() {
+            self.coordinator.apply(record);
+        }
         outputs.pop().map(|(_, output)| output.reply)
     }
 
@@ -157,7 +159,9 @@ fn form(join: Join, members: u64, owned: usize) -> (Host, isize) {
     let mut host = Host::new(2 * members);
     let bytes = allocated_by(|| {
         for _ in 0..3 {
-            (0..members).for_each(|number| host.join(join, number));
+            for number in 0..members {
+                host.join(join, number);
+            }
             host.wait(Duration::from_secs(1));
         }
     });
@@ -211,7 +215,9 @@ fn a_new_member_is_told_when_its_assignment_is_due() {
     let _shared = PROCESS.read();
     for (kind, join) in TYPES {
         let mut host = Host::new(64);
-        (0..40).for_each(|number| host.join(join, number));
+        for number in 0..40 {
+            host.join(join, number);
+        }
         let retry_in = match host.call(join(host.caller(40), &[TOPIC.into()])) {
             Some(Reply::ConsumerHeartbeat(Ok(reply))) => reply.retry_in,
             Some(Reply::ShareHeartbeat(Ok(reply))) => reply.retry_in,
@@ -232,7 +238,9 @@ fn a_member_that_drops_a_topic_does_not_wait_for_the_next_assignment() {
     let types: [(&str, Join); 2] = [("consumer", consumer), ("share", share)];
     for (kind, join) in types {
         let mut host = Host::new(64);
-        (0..40).for_each(|number| host.join(join, number));
+        for number in 0..40 {
+            host.join(join, number);
+        }
         assert!(!host.is_assigned(), "{kind}");
         host.call(join(host.caller(0), &["other".into()]));
         assert!(host.is_assigned(), "{kind}");
@@ -307,7 +315,9 @@ fn an_abandoned_group_is_small_and_is_not_measured_again() {
     let _shared = PROCESS.read();
     let mut host = Host::new(1);
     let before = heap::held_by_this_thread();
-    (0..1_000).for_each(|number| host.commit(&format!("group-{number}").into()));
+    for number in 0..1_000 {
+        host.commit(&format!("group-{number}").into());
+    }
     assert_eq!(host.coordinator.take_resized().len(), 1_000);
     let held = (heap::held_by_this_thread() - before).cast_unsigned() / 1_000;
     let footprint = host.coordinator.footprint(&"group-0".into());
@@ -328,7 +338,9 @@ fn a_group_whose_sessions_expire_is_measured_again() {
     let types: [Join; 4] = [classic, consumer, share, streams];
     for join in types {
         let mut host = Host::new(4);
-        (0..2).for_each(|number| host.join(join, number));
+        for number in 0..2 {
+            host.join(join, number);
+        }
         let mut charged = 0;
         for second in 0..700 {
             if host.coordinator.take_resized().contains(&group) {
@@ -348,7 +360,9 @@ fn a_large_group_waits_no_longer_than_its_assignment_interval() {
             [(Duration::ZERO, true), (Duration::from_secs(1), false)]
         {
             let mut host = Host::new(64);
-            (0..40).for_each(|number| host.join(join, number));
+            for number in 0..40 {
+                host.join(join, number);
+            }
             let caller = Caller { assignment_interval, ..host.caller(40) };
             host.call(join(caller, &[TOPIC.into()]));
             assert_eq!(host.is_assigned(), is_assigned, "{kind}, {assignment_interval:?}");

@@ -112,7 +112,9 @@ fn a_lookup_costs_the_same_among_many_segments() {
 fn a_search_makes_a_cold_log_warm() {
     let _shared = PROCESS.read();
     let mut log = with_records(10, 100);
-    (0..20).for_each(|_| log.evict_idle());
+    for _ in 0..20 {
+        log.evict_idle();
+    }
     assert!(!log.is_warm());
     log.offset_for_timestamp(TimestampMs(5)).run().expect("searched");
     assert!(log.is_warm());

@@ -58,7 +58,9 @@ fn no_request_about_one_item_allocates_more_beside_many_topics() {
     measure(address, &ids, &Costs::new());
     create_topics(address, 0..FEW);
     let mut limits = measure(address, &ids, &Costs::new());
-    limits.values_mut().for_each(|bytes| *bytes += (MANY - FEW) * BYTES_PER_TOPIC);
+    for bytes in limits.values_mut() {
+        *bytes += (MANY - FEW) * BYTES_PER_TOPIC;
+    }
     create_topics(address, FEW..MANY);
     let mut costs = measure(address, &ids, &limits);
     runtime.block_on(Box::pin(running.stop()));

@@ -221,7 +221,9 @@ impl Sweep {
                     (0..8).map(|_| tenant.pusher(attack, request.clone(), fetch)).collect();
                 let began = wait::now();
                 while began.elapsed() < PUSH {
-                    pushers.iter_mut().for_each(|pusher| pusher.push());
+                    for pusher in pushers.iter_mut() {
+                        pusher.push();
+                    }
                     wait::pause(Duration::from_millis(5));
                 }
             });

@@ -141,9 +141,13 @@ async fn a_replicated_record_costs_few_visits_beside_idle_partitions() {
     let leader = &cluster.brokers[0];
     create(&TestClient::to(leader.address()), IDLE as usize + 1, &[1, 2, 3], 3).await;
     // Afterwards, both followers have every partition in their sessions.
-    (0..=IDLE).for_each(|index| write(leader, index, b"x"));
+    for index in 0..=IDLE {
+        write(leader, index, b"x");
+    }
     let before = metric(leader, VISITS);
-    (0..RECORDS).for_each(|_| write(leader, 0, b"x"));
+    for _ in 0..RECORDS {
+        write(leader, 0, b"x");
+    }
     let visits = (metric(leader, VISITS) - before) / f64::from(RECORDS);
     assert!(visits < 40.0, "{visits} visits for each record");
 }
@@ -199,7 +203,9 @@ fn partitions_that_do_not_fit_take_turns_and_are_not_visited_meanwhile() {
     let broker = start(20);
     let request = FetchRequest::default().with_max_bytes(1);
     let mut session = Session::open(RawClient::connect(broker.address()), 20, request);
-    (0..20).for_each(|index| write(&broker, index, b"x"));
+    for index in 0..20 {
+        write(&broker, index, b"x");
+    }
     assert_eq!(served(&session.poll()), [0]);
     let before = metric(&broker, VISITS);
     // The consumer never advances, so every partition always has records.

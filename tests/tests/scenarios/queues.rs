@@ -39,7 +39,9 @@ fn queues_hand_out_work() {
 #[test]
 #[ignore = "soak tier"]
 fn a_seed_with_a_queue_gives_the_same_run_each_time() {
-    (1..4).for_each(|seed| assert_repeatable(seed, Partial(Queues)));
+    for seed in 1..4 {
+        assert_repeatable(seed, Partial(Queues));
+    }
 }
 
 #[test]

@@ -14,7 +14,9 @@ fn registered_schemas_keep_their_ids() {
 #[test]
 #[ignore = "soak tier"]
 fn a_seed_with_a_registry_gives_the_same_run_each_time() {
-    (2..4).for_each(|seed| assert_repeatable(seed, Partial(Registry)));
+    for seed in 2..4 {
+        assert_repeatable(seed, Partial(Registry));
+    }
 }
 
 #[test]

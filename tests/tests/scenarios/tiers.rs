@@ -14,7 +14,9 @@ fn tiered_logs_lose_no_record() {
 #[test]
 #[ignore = "soak tier"]
 fn a_seed_with_a_store_gives_the_same_remote_segment_each_time() {
-    (0..2).for_each(|seed| assert_repeatable(seed, Partial(Tiers)));
+    for seed in 0..2 {
+        assert_repeatable(seed, Partial(Tiers));
+    }
 }
 
 #[test]

@@ -169,7 +169,9 @@ impl Idle {
         let is_there = |topic: &&str| lab.clients.run(|| data.join(format!("{topic}-0")).exists());
         let topic = Self::TOPICS.into_iter().find(is_there).expect("topics on both disks");
         let idle = Self { lab, topic };
-        Self::TOPICS.into_iter().for_each(|topic| idle.write(topic));
+        for topic in Self::TOPICS {
+            idle.write(topic);
+        }
         idle.await_under_replicated("all replicas to be in sync", |count| count == 0.0);
         idle
     }

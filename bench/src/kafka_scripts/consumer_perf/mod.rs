@@ -184,7 +184,9 @@ impl Run {
                 continue;
             }
             last_received = done.at;
-            records.iter().for_each(|record| done.add(record));
+            for record in records.iter() {
+                done.add(record);
+            }
             if done.at - reported.at >= self.interval {
                 if self.is_detailed {
                     output.line(progress(&self.pattern, reported, done, joins));

@@ -59,9 +59,9 @@ pub(super) async fn create(form: Form) -> Redirect {
             }
             configs.push((key.to_owned(), chosen.to_owned()));
         }
-        configs
-            .iter_mut()
-            .for_each(|(key, value)| *value = client::quantity::without_unit(key, value));
+        for (key, value) in configs.iter_mut() {
+            *value = client::quantity::without_unit(key, value);
+        }
         let topic = NewTopic {
             partitions: form.fields.number("partitions")?,
             replicas: form.fields.number("replicas")?,

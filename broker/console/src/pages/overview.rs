@@ -82,7 +82,9 @@ fn verdict(snapshot: &ClusterSnapshot, of_cluster: Vec<Finding>, pipelines: Pipe
 fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Markup {
     let partitions: usize = listed.iter().map(|topic| topic.partitions).sum();
     let mut rates = Rates::default();
-    snapshot.reports().for_each(|report| rates += report.rates);
+    for report in snapshot.reports() {
+        rates += report.rates;
+    }
     let connections: i64 = snapshot.reports().map(|report| report.connections).sum();
     let stored: u64 = snapshot.reports().filter_map(Report::stored_bytes).sum();
     let is_up = |status| !matches!(status, Status::Down | Status::Silent);

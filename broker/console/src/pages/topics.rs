@@ -71,7 +71,9 @@ pub(super) fn list(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Vec<TopicRow>
     let listed = visible.map(|topic| {
         let name = topic.name.as_str();
         let mut rates = Rates::default();
-        snapshot.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
+        for one in snapshot.reports().filter_map(|of| of.topic_rates.get(name)) {
+            rates += *one;
+        }
         let usages = || snapshot.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
         TopicRow {
             name: topic.name.clone(),

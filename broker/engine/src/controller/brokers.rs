@@ -226,7 +226,9 @@ impl Controller {
         change_status(&broker, next, draft);
         self.bypass_stalled_fetches(now, request.id, draft);
         let unproven = std::mem::take(&mut self.unproven);
-        unproven.into_iter().for_each(|(topic, index)| finish(topic, index, draft));
+        for (topic, index) in unproven {
+            finish(topic, index, draft);
+        }
         if broker.fenced && !next.fenced {
             self.grow_system_topics(draft);
         }

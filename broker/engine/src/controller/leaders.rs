@@ -66,7 +66,9 @@ impl ClusterEvent {
 pub(super) fn settle(event: ClusterEvent, draft: &mut Draft) {
     let image = draft.image().clone();
     for topic in image.topics().iter() {
-        topic.numbered().for_each(|(index, _)| settle_one(topic, index, event, draft));
+        for (index, _) in topic.numbered() {
+            settle_one(topic, index, event, draft);
+        }
     }
 }
 

@@ -263,9 +263,13 @@ impl Machine for Controller {
         self.conditions = std::mem::take(&mut draft.conditions);
         let (records, unproven) = draft.into_parts();
         self.unproven.extend(unproven);
-        records.into_iter().for_each(|record| out.record(record));
+        for record in records {
+            out.record(record);
+        }
         // Errors wait for the log too: "already exists" may refer to a creation that is not committed yet.
-        answer.into_iter().for_each(|answer| out.commit_then(answer));
+        if let Some(answer) = answer {
+            out.commit_then(answer);
+        }
     }
 
     fn apply(&mut self, record: &Record) {

@@ -223,7 +223,9 @@ fn alter_one(
     };
     draft.add(record);
     // The joining replicas have just fetched from the leader, so they are alive.
-    change.joining.iter().for_each(|(id, _)| draft.heard_of(*id));
+    for (id, _) in change.joining.iter() {
+        draft.heard_of(*id);
+    }
     review_successor((change.topic_id, change.partition), draft);
     completion::finish(change.topic_id, change.partition, draft);
     Ok(state)

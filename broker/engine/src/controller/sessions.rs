@@ -104,7 +104,9 @@ impl Sessions {
     pub fn expire(&mut self, now: Instant) -> Vec<NodeId> {
         let ended: Vec<NodeId> =
             self.expiry.iter().filter(|(_, expiry)| **expiry <= now).map(|(id, _)| *id).collect();
-        ended.iter().for_each(|id| self.forget(*id));
+        for id in ended.iter() {
+            self.forget(*id);
+        }
         ended
     }
 

@@ -86,7 +86,9 @@ impl<M: PartitionMachine> Host<M> {
                 let outputs = outputs.into_iter().map(|(_, output)| output).collect();
                 return Err(Failed { error, outputs });
             }
-            records.iter().for_each(|record| self.machine.apply(record));
+            for record in records.iter() {
+                self.machine.apply(record);
+            }
         }
         let end = partition.offsets().end;
         let deadline = now.instant.after(self.reply_timeout);

@@ -155,7 +155,9 @@ impl<M: PartitionMachine> Loader<M> {
                     };
                     self.counts.unreadable += u64::from(record.is_none());
                     self.counts.records += u64::from(record.is_some());
-                    record.iter().for_each(|record| self.machine.apply(record));
+                    for record in record.iter() {
+                        self.machine.apply(record);
+                    }
                 }
                 Some(Ok(None)) => self.counts.unknown += 1,
                 Some(Err(_)) | None => self.counts.unreadable += 1,

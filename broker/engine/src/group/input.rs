@@ -198,7 +198,9 @@ impl Reply {
             Self::OffsetFetch(mut reply) => {
                 reply.error = offset_fetch_error(error);
                 let partitions = reply.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-                partitions.for_each(|kept| *kept = FetchedPartition::none(kept.partition));
+                for kept in partitions {
+                    *kept = FetchedPartition::none(kept.partition);
+                }
                 Self::OffsetFetch(reply)
             }
             Self::OffsetDelete(_) => {

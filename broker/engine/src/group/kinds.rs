@@ -141,7 +141,9 @@ impl Coordinator {
         {
             return Err(refusal);
         }
-        group.roster_tombstones(id).for_each(|record| out.record(record));
+        for record in group.roster_tombstones(id) {
+            out.record(record);
+        }
         Ok(())
     }
 
@@ -180,7 +182,9 @@ impl Coordinator {
             _ => return false,
         };
         tracing::info!(group = %id, %member, why, "removing a member");
-        records.into_iter().for_each(|record| out.record(record));
+        for record in records {
+            out.record(record);
+        }
         self.timers.cancel(&Timer::Session(id.clone(), member.clone()));
         self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         if group.share().is_some_and(|share| share.members.len() == 1) {

@@ -66,7 +66,9 @@ impl Machine for Coordinator {
                 self.timers.set(Timer::Moves, now.instant);
             }
             Input::TopicsMoved(moves) => {
-                moves.into_iter().for_each(|one| self.moves.add(one));
+                for one in moves {
+                    self.moves.add(one);
+                }
                 self.timers.set(Timer::Moves, now.instant);
             }
             Input::Tick => self.tick(now, Some(now.wall), out),

@@ -205,7 +205,9 @@ impl Members {
     pub(super) fn check(&self) -> Result<(), String> {
         let joining = self.iter().filter(|member| member.join.is_some()).count();
         let mut support = Support::default();
-        self.iter().for_each(|member| support.add(&member.protocols));
+        for member in self.iter() {
+            support.add(&member.protocols);
+        }
         let leads = self.leader.as_ref().is_some_and(|leader| self.contains(leader));
         let statics: BTreeMap<_, _> = self
             .iter()

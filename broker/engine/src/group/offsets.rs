@@ -125,14 +125,16 @@ impl Coordinator {
         }
         if let Some(stored) = stored {
             for (topic, partitions) in &stored.offsets {
-                partitions
-                    .keys()
-                    .for_each(|partition| out.record(offset_tombstone(id, topic, *partition)));
+                for partition in partitions.keys() {
+                    out.record(offset_tombstone(id, topic, *partition));
+                }
             }
             if stored.metadata.is_some() {
                 out.record(Record::Group { group: id.clone(), value: None });
             }
-            stored.roster_tombstones(id).for_each(|record| out.record(record));
+            for record in stored.roster_tombstones(id) {
+                out.record(record);
+            }
             for fact in stored.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones) {
                 out.record(Record::Consumer { group: id.clone(), fact: fact.into() });
             }

@@ -66,7 +66,9 @@ mod tests {
 
     fn elected(ballots: &[Vec<Protocol>]) -> Option<String> {
         let mut support = Support::default();
-        ballots.iter().for_each(|ballot| support.add(ballot));
+        for ballot in ballots.iter() {
+            support.add(ballot);
+        }
         let voters = ballots.iter().map(Vec::as_slice);
         support.elect(voters, ballots.len()).map(|name| name.to_string())
     }

@@ -294,7 +294,9 @@ impl<'a, K: Kind> Draft<'a, K> {
     }
 
     pub(super) fn remove(&mut self, id: &MemberId) {
-        Entry::without(id).into_iter().for_each(|entry| _ = self.add(entry));
+        for entry in Entry::without(id) {
+            _ = self.add(entry);
+        }
     }
 
     /// Returns the records, or `None` if one is too large. The group epoch comes first: if only some records survive a crash, the next

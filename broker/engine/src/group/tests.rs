@@ -141,7 +141,9 @@ fn a_group_record_of_a_megabyte_is_written_and_loaded() {
     host.call(sync(&leader, &assignment));
 
     let mut next = Host::new();
-    host.log.iter().for_each(|record| next.coordinator.apply(record));
+    for record in host.log.iter() {
+        next.coordinator.apply(record);
+    }
     let replies = next.call(DescribeGroup { group: "g".into() });
     let Some(Reply::DescribeGroup(group)) = replies.first() else { panic!("{replies:?}") };
     assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(assignment.len()));

@@ -105,7 +105,9 @@ impl Command {
             match self.rule(rules) {
                 Skip => {}
                 _ if found.is_empty() => {
-                    checks.extend(is_complete.then(|| result(true, false, String::new())));
+                    if is_complete {
+                        checks.push(result(true, false, String::new()));
+                    }
                 }
                 Force if is_forced => {
                     let losses = found.into_iter().flat_map(FailedPrecondition::in_full);

@@ -368,7 +368,9 @@ impl<A: Field, B: Field> Field for (A, B) {
 impl<M, T: Field<M>> Field<M> for Vec<T> {
     fn put(&self, out: &mut Vec<u8>) {
         put_varint(self.len() as u64, out);
-        self.iter().for_each(|item| item.put(out));
+        for item in self.iter() {
+            item.put(out);
+        }
     }
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         let count = input.count()?;
@@ -379,7 +381,9 @@ impl<M, T: Field<M>> Field<M> for Vec<T> {
 impl<T: Field> Field for Arc<[T]> {
     fn put(&self, out: &mut Vec<u8>) {
         put_varint(self.len() as u64, out);
-        self.iter().for_each(|item| item.put(out));
+        for item in self.iter() {
+            item.put(out);
+        }
     }
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         Vec::take(input).map(Self::from)

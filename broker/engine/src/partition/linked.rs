@@ -191,7 +191,9 @@ fn with_epochs(records: Bytes, mut latest: LeaderEpoch) -> Bytes {
         };
         let stamp =
             Stamp { base_offset: header.base_offset, leader_epoch: latest, log_append_time: None };
-        batch.stamped(stamp).parts().iter().for_each(|part| out.extend_from_slice(part));
+        for part in batch.stamped(stamp).parts().iter() {
+            out.extend_from_slice(part);
+        }
     }
     out.into()
 }

@@ -289,7 +289,9 @@ impl<W: Waiter> Partition<W> {
     ) -> Result<Appended, AppendError> {
         let epoch = self.local_leader().map_err(AppendError::NotLeader)?.epoch();
         if matches!(origin, Origin::Markers { .. }) {
-            batches.iter().for_each(|marker| self.recent_markers.note(marker.header().producer_id));
+            for marker in batches.iter() {
+                self.recent_markers.note(marker.header().producer_id);
+            }
         }
         let appended = self.log.append_leader(batches, LeaderAppend { epoch, now, origin })?;
         self.settle();

@@ -52,7 +52,9 @@ mod tests {
         markers.note(ProducerId(2));
         assert!(markers.may_have_ended_since(since, ProducerId(2)));
         assert!(!markers.may_have_ended_since(since, ProducerId(1)));
-        (0..REMEMBERED_MAX).for_each(|_| markers.note(ProducerId(3)));
+        for _ in 0..REMEMBERED_MAX {
+            markers.note(ProducerId(3));
+        }
         assert!(markers.may_have_ended_since(since, ProducerId(1)), "older entries are forgotten");
     }
 }

@@ -377,7 +377,9 @@ mod tests {
         for chosen in 0..1_u32 << TABLE.len() {
             let mut facts = willing();
             let rows = TABLE.iter().enumerate().filter(|(row, _)| chosen >> row & 1 == 1);
-            rows.for_each(|(_, (_, change, _))| change(&mut facts));
+            for (_, (_, change, _)) in rows {
+                change(&mut facts);
+            }
             let Facts { broker, offsets, .. } = facts;
             let [age, size, budget, pressure, ..] = REASONS.map(|reason| decide(reason, &facts));
             let most = age.max(size).max(budget).max(pressure);

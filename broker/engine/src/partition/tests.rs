@@ -39,7 +39,9 @@ pub(super) fn led(records: i64) -> Partition<Woken> {
     let opened = Log::open(&files, Path::new("t-0"), LogConfig::default(), opening);
     let mut partition = Partition::new(id, TopicId::ZERO, opened.expect("a new log").0);
     partition.become_leader(Leadership::alone(ME, LeaderEpoch(1)), Instant::default());
-    (0..records).for_each(|_| append(&mut partition));
+    for _ in 0..records {
+        append(&mut partition);
+    }
     partition
 }
 

@@ -104,7 +104,9 @@ fn carry_out(local: &mut Local, action: &Action) {
 /// Makes a plan, carries it out, and returns it as text.
 fn settle(local: &mut Local, image: &Image) -> Vec<String> {
     let actions = plan(ME, local, image);
-    actions.iter().for_each(|action| carry_out(local, action));
+    for action in actions.iter() {
+        carry_out(local, action);
+    }
     assert_eq!(plan(ME, local, image), [], "the plan after that must be empty");
     actions.iter().map(line).collect()
 }
@@ -314,7 +316,9 @@ proptest! {
             if nth % every == 0 {
                 let changed = plan_changed(ME, &local, &image, &Diff::between(&before, &image));
                 prop_assert_eq!(&changed, &plan(ME, &local, &image));
-                changed.iter().for_each(|action| carry_out(&mut local, action));
+                for action in changed.iter() {
+carry_out(&mut local, action);
+}
                 prop_assert_eq!(plan(ME, &local, &image), vec![]);
                 before = image.clone();
             }

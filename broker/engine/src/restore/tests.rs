@@ -128,7 +128,9 @@ fn run<M: Machine>(machine: &mut M, now: Now, input: M::Input) -> Vec<M::Output>
     let mut out = Effects::new();
     machine.handle(now, input, &mut out);
     let (records, outputs) = out.into_parts();
-    records.iter().for_each(|record| machine.apply(record));
+    for record in records.iter() {
+        machine.apply(record);
+    }
     outputs.into_iter().map(|(_, output)| output).collect()
 }
 
@@ -150,7 +152,9 @@ fn revived<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
 
 fn revived_groups(records: &[group::Record]) -> group::Coordinator {
     let mut old = group::Coordinator::new(GroupConfig::default());
-    records.iter().for_each(|record| old.apply(record));
+    for record in records.iter() {
+        old.apply(record);
+    }
     let image = Image::default().apply(&backup().records);
     revived(GroupConfig::default(), &Owners::new(&image).identify(old.lasting_records()))
 }

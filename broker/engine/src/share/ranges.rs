@@ -64,16 +64,19 @@ impl<V: Clone + Eq> RangeMap<V> {
         let mut parts = Vec::new();
         let mut at = range.start;
         for (part, value) in self.within(range.clone()) {
-            parts.extend((at < part.start).then(|| (at..part.start, change(at..part.start, None))));
+            if at < part.start {
+                parts.push((at..part.start, change(at..part.start, None)));
+            }
             at = part.end;
             parts.push((part.clone(), change(part, Some(value))));
         }
-        parts.extend((at < range.end).then(|| (at..range.end, change(at..range.end, None))));
+        if at < range.end {
+            parts.push((at..range.end, change(at..range.end, None)));
+        }
         self.remove(range);
-        parts
-            .into_iter()
-            .filter_map(|(part, value)| Some((part, value?)))
-            .for_each(|(part, value)| self.fill(part, value));
+        for (part, value) in parts.into_iter().filter_map(|(part, value)| Some((part, value?))) {
+            self.fill(part, value);
+        }
     }
 
     pub(super) fn insert(&mut self, range: Range<i64>, value: V) {

@@ -71,7 +71,9 @@ impl Pair {
 #[test]
 fn earlier_leaders_and_windows_are_fenced() {
     let mut pair = Pair::initialized();
-    (0..5).for_each(|at| pair.write((2, 1), 3, 10 + at..11 + at).expect("it is stored"));
+    for at in 0..5 {
+        pair.write((2, 1), 3, 10 + at..11 + at).expect("it is stored");
+    }
     assert_eq!(pair.read(2, &[(1, 0), (2, 20)]), Ok((3, 5)));
     assert_eq!(pair.write((2, 1), 9, 20..21), Err(ErrorCode::FencedLeaderEpoch));
     assert_eq!(

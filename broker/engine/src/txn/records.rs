@@ -62,9 +62,9 @@ fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
         transaction;
     let code = STATES.iter().position(|known| known == state).expect("STATES contains every state");
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    partitions
-        .iter()
-        .for_each(|one| topics.entry(&one.topic).or_default().push(one.partition.get()));
+    for one in partitions.iter() {
+        topics.entry(&one.topic).or_default().push(one.partition.get());
+    }
     let topics = topics
         .into_iter()
         .map(|(topic, partition_ids)| TransactionTopic { topic: text(topic), partition_ids });

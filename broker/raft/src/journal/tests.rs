@@ -73,7 +73,9 @@ fn purging_removes_segments_but_keeps_the_vote() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[JournalRecord::Vote(Vote::new_committed(3, me()))]);
-    (0..40).for_each(|index| write(&mut journal, &[entry(index, 300)]));
+    for index in 0..40 {
+        write(&mut journal, &[entry(index, 300)]);
+    }
     let segments = || disk.list(Path::new(DIR)).expect("the directory exists").len();
     let before = segments();
     assert!(before > 3, "{before} segments");
@@ -101,14 +103,18 @@ fn a_log_purged_beyond_its_last_entry_continues_from_there() {
 fn a_purge_of_a_later_term_does_not_hide_the_entries_after_it() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
-    (0..20).for_each(|index| write(&mut journal, &[entry(index, 10)]));
+    for index in 0..20 {
+        write(&mut journal, &[entry(index, 10)]);
+    }
     write(&mut journal, &[JournalRecord::Purge(types::log_id(9, me(), 10))]);
     // The head of the next segment has the last entry.
     let segments = || disk.list(Path::new(DIR)).expect("the directory exists").len();
     while segments() == 1 {
         write(&mut journal, &[JournalRecord::Vote(Vote::new(9, me()))]);
     }
-    (20..60).for_each(|index| write(&mut journal, &[entry(index, 300)]));
+    for index in 20..60 {
+        write(&mut journal, &[entry(index, 300)]);
+    }
     purge(&mut journal, log_id(22)).expect("the disk works");
     let (_, contents) = open(&disk).expect("the journal is readable");
     assert_eq!(contents.entries.into_keys().collect::<Vec<_>>(), (23..60).collect::<Vec<_>>());
@@ -141,7 +147,9 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
 fn damage_to_synced_records_is_an_error() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
-    (0..4).for_each(|index| write(&mut journal, &[entry(index, 100)]));
+    for index in 0..4 {
+        write(&mut journal, &[entry(index, 100)]);
+    }
     let path = Path::new(DIR).join(segment_name(0));
     disk.corrupt(&path, 150).expect("the file exists");
     assert!(matches!(open(&disk), Err(OpenError::Damaged { .. })));
@@ -151,7 +159,9 @@ fn damage_to_synced_records_is_an_error() {
 fn a_missing_segment_is_an_error() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
-    (0..40).for_each(|index| write(&mut journal, &[entry(index, 300)]));
+    for index in 0..40 {
+        write(&mut journal, &[entry(index, 300)]);
+    }
     let names = disk.list(Path::new(DIR)).expect("the directory exists");
     disk.remove_file(&Path::new(DIR).join(&names[1].name)).expect("the file exists");
     assert!(matches!(open(&disk), Err(OpenError::Damaged { .. })));
@@ -213,9 +223,13 @@ fn without_space_for_a_new_segment_the_old_one_continues() {
         .map(|entry| disk.info(&Path::new(DIR).join(&entry.name)).expect("a file").len)
         .sum();
     disk.set_capacity(Some(full));
-    (0..20).for_each(|index| write(&mut journal, &[entry(index, 300)]));
+    for index in 0..20 {
+        write(&mut journal, &[entry(index, 300)]);
+    }
     disk.set_capacity(None);
-    (20..40).for_each(|index| write(&mut journal, &[entry(index, 300)]));
+    for index in 20..40 {
+        write(&mut journal, &[entry(index, 300)]);
+    }
     let (_, contents) = open(&disk).expect("the journal is readable");
     assert_eq!(contents.entries.len(), 40);
 }

@@ -56,10 +56,14 @@ impl Metadata {
     pub(super) fn digest(&self, md5: &mut Md5) {
         for (path, tags) in &self.tags {
             md5.update(path);
-            tags.iter().for_each(|tag| md5.update(tag));
+            for tag in tags.iter() {
+                md5.update(tag);
+            }
         }
         digest_pairs(&self.properties, md5);
-        self.sensitive.iter().for_each(|name| md5.update(name));
+        for name in self.sensitive.iter() {
+            md5.update(name);
+        }
     }
 }
 
@@ -99,8 +103,12 @@ impl RuleSet {
     }
 
     pub(super) fn digest(&self, md5: &mut Md5) {
-        self.phases().into_iter().flatten().for_each(|rule| rule.digest(md5));
-        self.enable_at.iter().for_each(|place| md5.update(place));
+        for rule in self.phases().into_iter().flatten() {
+            rule.digest(md5);
+        }
+        for place in self.enable_at.iter() {
+            md5.update(place);
+        }
     }
 
     fn phases(&self) -> [&[Rule]; 3] {
@@ -141,10 +149,14 @@ impl Rule {
     fn digest(&self, md5: &mut Md5) {
         md5.update(&self.name);
         let head = [&self.doc, &self.kind, &self.mode, &self.executor];
-        head.into_iter().flatten().chain(&self.tags).for_each(|text| md5.update(text));
+        for text in head.into_iter().flatten().chain(&self.tags) {
+            md5.update(text);
+        }
         digest_pairs(&self.params, md5);
         let tail = [&self.expr, &self.on_success, &self.on_failure];
-        tail.into_iter().flatten().for_each(|text| md5.update(text));
+        for text in tail.into_iter().flatten() {
+            md5.update(text);
+        }
         if self.disabled {
             md5.update([1]);
         }

@@ -43,7 +43,9 @@ impl Draft {
             owner: owner.cloned(),
             contexts: BTreeSet::new(),
         };
-        catalog.ledger.orphans().take(SWEPT_SLOTS_MAX).for_each(|slot| draft.remove(slot));
+        for slot in catalog.ledger.orphans().take(SWEPT_SLOTS_MAX) {
+            draft.remove(slot);
+        }
         draft
     }
 

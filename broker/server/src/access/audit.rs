@@ -221,7 +221,9 @@ mod tests {
                 name: "t",
                 is_allowed: false,
             };
-            (0..100).for_each(|_| audit.note(now, event));
+            for _ in 0..100 {
+                audit.note(now, event);
+            }
             std::iter::from_fn(|| waiting.try_recv().ok()).count()
         };
         assert_eq!((flood("User:eve", 1), flood("User:ada", 1)), (2, 2));

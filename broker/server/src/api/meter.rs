@@ -132,20 +132,26 @@ impl Meter {
     }
 
     fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {
-        quota.into_iter().for_each(|quota| self.pause.at_least(self.record(key, quota, used)));
+        if let Some(quota) = quota {
+            self.pause.at_least(self.record(key, quota, used));
+        }
     }
 
     /// Charges a quota, and returns the time until it allows more.
     fn record(&self, key: QuotaKey, quota: AppliedQuota, used: usize) -> Duration {
         let now = self.broker.platform.clock.instant();
         let pause = self.broker.access.quotas.charge(key, quota, used, now);
-        self.activity.iter().for_each(|activity| activity.record_pause(pause, now));
+        for activity in self.activity.iter() {
+            activity.record_pause(pause, now);
+        }
         pause
     }
 
     /// Shortens the pause of a client whose locks would otherwise expire. It still gets no records until it is within its quota.
     pub(super) fn pause_at_most(&self, limit: Duration) {
-        self.pause.take().into_iter().for_each(|pause| self.pause.at_least(pause.min(limit)));
+        if let Some(pause) = self.pause.take() {
+            self.pause.at_least(pause.min(limit));
+        }
     }
 
     /// Returns the time for which the client gets no records of a topic, because it or the topic is over a quota.

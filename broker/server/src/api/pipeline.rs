@@ -320,7 +320,9 @@ impl Stopwatch {
         let metrics = Arc::clone(&broker.metrics);
         metrics.totals.requests.of(key).increment();
         let started = clock.instant();
-        activity.iter().for_each(|activity| activity.record_request(started));
+        for activity in activity.iter() {
+            activity.record_request(started);
+        }
         Self { clock, metrics, key, started, activity }
     }
 
@@ -332,7 +334,9 @@ impl Stopwatch {
     fn count_error(&self, code: i16) {
         if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
             self.metrics.totals.errors.of(code).increment();
-            self.activity.iter().for_each(|activity| activity.record_error(self.key, code, None));
+            for activity in self.activity.iter() {
+                activity.record_error(self.key, code, None);
+            }
         }
     }
 }

@@ -187,7 +187,9 @@ impl BackupCoordinator {
         };
         if self.must_end(series) {
             *series = IncrementalSeries::new(&broker);
-            self.written.iter_mut().for_each(|last| last.probed = None);
+            for last in self.written.iter_mut() {
+                last.probed = None;
+            }
         } else if self.written.as_ref().is_some_and(is_current) {
             *broker.backups.current_at.lock() = Some(date);
             return Ok(());

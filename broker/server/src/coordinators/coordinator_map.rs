@@ -216,7 +216,9 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// that had no replica here, but not topics that have only moved to other brokers.
     pub(crate) fn follow_topics(&self, moves: &[TopicMove], deleted: &[TopicName]) {
         if !(moves.is_empty() && deleted.is_empty()) {
-            self.all().iter().for_each(|coordinator| coordinator.follow_topics(moves, deleted));
+            for coordinator in self.all().iter() {
+                coordinator.follow_topics(moves, deleted);
+            }
         }
     }
 

@@ -49,7 +49,9 @@ fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
     let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
     for at in groups.iter().flat_map(|group| &group.positions) {
         let offsets = committed.entry((&at.topic, at.partition)).or_default();
-        offsets.extend(with_offsets.then_some(at.next().get()));
+        if with_offsets {
+            offsets.insert(at.next().get());
+        }
     }
     let image = broker.image();
     let mut requests = Requests::new();

@@ -108,7 +108,9 @@ impl Reconciler {
         for (dir, count) in &self.folders.arriving {
             loads[dir.index()] += count;
         }
-        partitions.dirs.unopened_dirs().iter().for_each(|dir| loads[dir.index()] += 1);
+        for dir in partitions.dirs.unopened_dirs().iter() {
+            loads[dir.index()] += 1;
+        }
         let requested = partitions.moves.take_preference(id);
         let rank = |&dir: &LogDirId| {
             let is_other = requested != Some(dir);
@@ -207,7 +209,9 @@ impl Reconciler {
                 values.map(|_| self.broker.partitions.resolve_topic(image, name))
             });
         }
-        unopened().for_each(|hosted| dirs.forget_unopened(&hosted.id));
+        for hosted in unopened() {
+            dirs.forget_unopened(&hosted.id);
+        }
         if hosted.iter().any(|hosted| hosted.unverified_reason().is_some()) {
             events.verification_began.notify_one();
         }

@@ -70,7 +70,9 @@ impl Reconciler {
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
         let dirs = &reconciler.broker.partitions.dirs;
-        dirs.ids().for_each(|log_dir| dirs.finish_replay(log_dir));
+        for log_dir in dirs.ids() {
+            dirs.finish_replay(log_dir);
+        }
         for (moving, target) in found.moves {
             reconciler.broker.partitions.resume_move(moving, target)?;
         }

@@ -66,7 +66,9 @@ impl Reconciler {
             let previous = Arc::clone(&topic.config());
             self.broker.partitions.registry.configure(&topic, own);
             if may_hasten_maintenance(&previous, &config) {
-                topic.partitions.iter().flatten().for_each(|hosted| hosted.review());
+                for hosted in topic.partitions.iter().flatten() {
+                    hosted.review();
+                }
             }
             if may_delete_more(&previous, &config) || is_just_undeleted(image, name) {
                 self.broker.partitions.want_retention();

@@ -63,7 +63,9 @@ async fn round(
     let groups = Box::pin(coordinated_groups(broker, source, &admin)).await?;
     state.retain(|group, _| groups.binary_search(group).is_ok());
     if is_refresh {
-        state.values_mut().for_each(|group| group.committed.clear());
+        for group in state.values_mut() {
+            group.committed.clear();
+        }
     }
     if groups.is_empty() {
         return Ok(problems);

@@ -133,16 +133,18 @@ pub(super) async fn read(
     let (items, incomplete, problems) = Default::default();
     let mut found =
         SourceSecurity { authorizer, fenced, items, has_quotas: false, incomplete, problems };
-    if let SourceAuthorizer::Unknown(why) = &found.authorizer {
-        found
-            .problems
-            .extend((!source.spec.skip_acls).then(|| format!("ACLs are not copied: {why}")));
+    if let SourceAuthorizer::Unknown(why) = &found.authorizer
+        && !source.spec.skip_acls
+    {
+        found.problems.push(format!("ACLs are not copied: {why}"));
     }
     Box::pin(found.add_acls(broker, source, view, acls)).await?;
     if !source.spec.skip_quotas {
         match admin.describe_quotas(&[]).await {
             Ok(entities) => {
-                entities.iter().for_each(|(parts, values)| found.add_quotas(parts, values));
+                for (parts, values) in entities.iter() {
+                    found.add_quotas(parts, values);
+                }
                 found.has_quotas = true;
             }
             Err(Error::Unsupported { .. }) => found.problems.push(NO_QUOTA_API.into()),
@@ -318,7 +320,9 @@ impl SourceSecurity {
             // The administrators of this source must not open the source of another link.
             patterns
                 .retain(|it| check_grant(broker, &(it.clone(), entry.clone()), Some(link)).is_ok());
-            self.incomplete.extend((patterns != [pattern]).then(|| original.to_string()));
+            if patterns != [pattern] {
+                self.incomplete.push(original.to_string());
+            }
             let items =
                 patterns.into_iter().map(|pattern| LinkedItem::Acl((pattern, entry.clone())));
             self.items.extend(items.map(|item| (item, None)));

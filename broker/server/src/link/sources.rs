@@ -209,7 +209,9 @@ impl LinkSource {
     pub(crate) fn set_problems(&self, task: &'static str, mut problems: Vec<String>) {
         let more = problems.len().saturating_sub(NOTICES_MAX);
         problems.truncate(NOTICES_MAX);
-        problems.extend((more > 0).then(|| format!("and {more} more problems with {task}")));
+        if more > 0 {
+            problems.push(format!("and {more} more problems with {task}"));
+        }
         let mut all = self.problems.lock();
         let known = all.entry(task).or_default();
         for problem in problems.iter().filter(|problem| !known.contains(problem)) {

@@ -79,8 +79,12 @@ impl TopicCopier {
             let is_new =
                 |name: &TopicName| before.topic(name).is_none() && image.topic(name).is_some();
             let created = topics.iter().filter(|topic| is_new(&topic.name));
-            created.for_each(|topic| audit(Operation::Create, &topic.name));
-            copied.reconfigured.iter().for_each(|name| audit(Operation::AlterConfigs, name));
+            for topic in created {
+                audit(Operation::Create, &topic.name);
+            }
+            for name in copied.reconfigured.iter() {
+                audit(Operation::AlterConfigs, name);
+            }
             let linked = topics.iter().filter(|topic| {
                 image
                     .topic(&topic.name)

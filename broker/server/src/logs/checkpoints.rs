@@ -87,7 +87,9 @@ impl Partitions {
         if !moved.is_empty() {
             self.want_retention();
         }
-        moved.iter().for_each(|(hosted, start)| self.start_written(hosted, *start));
+        for (hosted, start) in moved.iter() {
+            self.start_written(hosted, *start);
+        }
         true
     }
 

@@ -286,7 +286,9 @@ impl Partitions {
     /// Begins the visits that are due in a log dir.
     pub(super) fn visits(&self, task: MaintenanceTask, log_dir: LogDirId) -> Vec<WorkItem> {
         if self.dirty_sets.take_outdated(task, log_dir) {
-            self.registry.partitions_in(log_dir).iter().for_each(|hosted| hosted.review_for(task));
+            for hosted in self.registry.partitions_in(log_dir).iter() {
+                hosted.review_for(task);
+            }
         }
         let due = self.dirty_sets.take(task, log_dir, self.dirty_set_date());
         // Loaded afterwards, so that newer settings are always followed by another visit.
@@ -330,7 +332,9 @@ pub(super) async fn run_reviews(partitions: Arc<Partitions>) {
         sleep(ROUND_PAUSE).await;
         let all: Vec<_> = partitions.registry.partitions().iter().map(Arc::downgrade).collect();
         for batch in all.chunks(REVIEWED_AT_ONCE) {
-            batch.iter().filter_map(Weak::upgrade).for_each(|hosted| hosted.review());
+            for hosted in batch.iter().filter_map(Weak::upgrade) {
+                hosted.review();
+            }
             sleep(REVIEW_PAUSE).await;
         }
     }

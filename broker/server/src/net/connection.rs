@@ -440,7 +440,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 (RawResponse::Nothing, None) => {}
                 (RawResponse::Close(why), None) => return Err(Closed::Refused(why)),
                 (RawResponse::Ready(chunks), None) if self.in_flight.is_empty() => {
-                    chunks.into_iter().for_each(|chunk| self.outbox.push(chunk));
+                    for chunk in chunks {
+                        self.outbox.push(chunk);
+                    }
                 }
                 (response, None) => self.in_flight.push(response, cost),
             }

@@ -120,10 +120,9 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
         share.with(|state| {
             state.dead_letter_failure = None;
             for run in letters[..done].chunk_by(|one, next| one.0 + 1 == next.0) {
-                state
-                    .window
-                    .iter_mut()
-                    .for_each(|window| window.archive(run[0].0..run[0].0 + run.len() as i64));
+                for window in state.window.iter_mut() {
+                    window.archive(run[0].0..run[0].0 + run.len() as i64);
+                }
             }
         });
     }

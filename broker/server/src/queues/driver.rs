@@ -32,10 +32,9 @@ struct Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        self.share
-            .with_window(Window::take_tally)
-            .into_iter()
-            .for_each(|tally| self.report(&tally));
+        if let Some(tally) = self.share.with_window(Window::take_tally) {
+            self.report(&tally);
+        }
         self.broker.shares.close(&self.share);
     }
 }
@@ -104,11 +103,9 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
         }
         share.with(|state| {
             state.state_failure = None;
-            state
-                .window
-                .iter_mut()
-                .zip(version)
-                .for_each(|(window, version)| window.stored(version));
+            for (window, version) in state.window.iter_mut().zip(version) {
+                window.stored(version);
+            }
         });
         share.end_round(round);
         share.changed.send_replace(());

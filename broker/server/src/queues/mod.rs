@@ -85,7 +85,9 @@ impl Shares {
 
     /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or not at the same time.
     pub(crate) fn review_all(&self) {
-        self.partitions.lock().all().for_each(|share| share.outdated.notify_one());
+        for share in self.partitions.lock().all() {
+            share.outdated.notify_one();
+        }
     }
 
     /// Wakes the tasks of the share-partitions that a change of the metadata concerns.

@@ -36,7 +36,9 @@ impl LogWatch {
         if (self.parked.is_some() || seen.is_some())
             && let Ok(mut partition) = self.hosted.lock_briefly()
         {
-            self.parked.take().into_iter().for_each(|id| partition.leave(id));
+            if let Some(id) = self.parked.take() {
+                partition.leave(id);
+            }
             let reader = Reader::Consumer(Isolation::ReadUncommitted);
             let waker = Waker::from(Arc::clone(&self.notifier));
             self.parked = seen.and_then(|seen| partition.park_reader(reader, seen, waker));

@@ -105,7 +105,9 @@ impl State {
     /// Applies the group's current configuration.
     pub(crate) fn configure(&mut self, settings: GroupSettings, image: &Image) {
         self.rules = rules(&settings, image);
-        self.window.iter_mut().for_each(|window| window.configure(&self.rules));
+        for window in self.window.iter_mut() {
+            window.configure(&self.rules);
+        }
         self.settings = Arc::new(settings);
     }
 
@@ -172,7 +174,9 @@ impl State {
         may_overtake: bool,
     ) -> Option<i64> {
         self.is_fetched = true;
-        self.queue.extend(is_new.then(|| Arc::clone(notifier)));
+        if is_new {
+            self.queue.push_back(Arc::clone(notifier));
+        }
         let is_first = self.queue.front().is_some_and(|first| Arc::ptr_eq(first, notifier));
         let wanted = (is_first || may_overtake).then(|| self.wanted_offset())?;
         if is_first {
@@ -474,7 +478,9 @@ impl Drop for Attachment {
         let now = self.share.clock.instant();
         self.share.with(|state| {
             state.sessions -= 1;
-            state.window.iter_mut().for_each(|window| window.release_all(&self.holder, now));
+            for window in state.window.iter_mut() {
+                window.release_all(&self.holder, now);
+            }
         });
     }
 }

@@ -101,7 +101,9 @@ mod tests {
         };
         let mut all = SharePartitions::default();
         for number in 1..=100 {
-            (0..2).for_each(|index| all.insert(key(number, index), (number, index)));
+            for index in 0..2 {
+                all.insert(key(number, index), (number, index));
+            }
         }
         all.remove(&key(3, 0));
         let concerned = |diff: Diff| Vec::from_iter(all.concerned_by(&diff).into_iter().copied());

@@ -227,7 +227,9 @@ impl Fetcher {
                 }
             }
         }
-        awaited.iter().for_each(|hosted| self.broker.partitions.flush_queue.enqueue(hosted));
+        for hosted in awaited.iter() {
+            self.broker.partitions.flush_queue.enqueue(hosted);
+        }
         Ok(())
     }
 

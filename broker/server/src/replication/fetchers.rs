@@ -35,14 +35,16 @@ pub(super) async fn run(broker: Arc<Broker>) {
     review.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-            biased;
-            _ = review.tick() => {
-                following.set_fetchers(wanted_fetchers(&broker));
-                out_of_sync.update(broker.image());
-                out_of_sync.keys().for_each(|key| following.report_again(key));
-            }
-            Ok(()) = sources.changed() => {}
+                    biased;
+                    _ = review.tick() => {
+                        following.set_fetchers(wanted_fetchers(&broker));
+                        out_of_sync.update(broker.image());
+                        for key in out_of_sync.keys() {
+        following.report_again(key);
         }
+                    }
+                    Ok(()) = sources.changed() => {}
+                }
         let added = sources.borrow()[fetchers.len()..].to_vec();
         for source in added {
             let broker = Arc::clone(&broker);

@@ -150,7 +150,9 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         }
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
-            proposed.iter_mut().for_each(|one| one.proposal.is_unverified = true);
+            for one in proposed.iter_mut() {
+                one.proposal.is_unverified = true;
+            }
             return Retries { open: proposed, refused: Vec::new() };
         }
     };

@@ -105,7 +105,9 @@ impl Layout {
                 place(replica, plan.chunks.iter().map(|chunk| chunk.location.bytes()).sum());
             }
         }
-        self.coordinators.iter_mut().for_each(|replica| place(replica, 0));
+        for replica in self.coordinators.iter_mut() {
+            place(replica, 0);
+        }
     }
 
     /// Returns a sentence for each gap that the plans show.

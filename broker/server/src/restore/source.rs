@@ -354,9 +354,13 @@ pub(super) fn gaps(
     let mut gaps = Vec::new();
     let mut covered = wanted.start;
     for part in parts.take_while(|part| part.start < wanted.end) {
-        gaps.extend((covered < part.start).then_some(covered..part.start));
+        if covered < part.start {
+            gaps.push(covered..part.start);
+        }
         covered = covered.max(part.end);
     }
-    gaps.extend((covered < wanted.end).then_some(covered..wanted.end));
+    if covered < wanted.end {
+        gaps.push(covered..wanted.end);
+    }
     gaps
 }

@@ -62,7 +62,9 @@ mod tests {
     fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
         let mut turns = RoundRobinQueue::default();
         let of = |name: &str| QueuePosition::Of(QuotaEntity::Topic(EntityName::Name(name.into())));
-        (1..=3).for_each(|item| turns.push(of("busy"), item));
+        for item in 1..=3 {
+            turns.push(of("busy"), item);
+        }
         turns.push(of("quiet"), 10);
         turns.push(QueuePosition::First, 0);
         assert_eq!(Vec::from_iter(std::iter::from_fn(|| turns.pop())), [0, 1, 10, 2, 3]);

@@ -218,7 +218,9 @@ mod tests {
     fn long_labels_cannot_make_a_page_grow_without_limit() {
         let mut page = Page::new(&[]);
         let label = "x".repeat(BYTES_MAX / 64);
-        (0..100).for_each(|_| page.sample(&crate::telemetry::rows::GROUP_MEMBERS, &[&label], 1.0));
+        for _ in 0..100 {
+            page.sample(&crate::telemetry::rows::GROUP_MEMBERS, &[&label], 1.0);
+        }
         assert_eq!(page.dropped, 36);
     }
 }

@@ -87,7 +87,9 @@ fn run_class(args: Vec<String>) -> ExitCode {
             eprintln!("Error: Could not find or load main class {class}");
             eprintln!("Available classes:");
             let classes = all().flat_map(|script| script.classes);
-            classes.for_each(|class| eprintln!("  {class}"));
+            for class in classes {
+                eprintln!("  {class}");
+            }
             ExitCode::FAILURE
         }
     }

@@ -166,9 +166,9 @@ impl Export {
             level,
             own_keys,
         };
-        export
-            .warnings
-            .extend((image.features().level(REGISTRY_VERSION) > 0).then_some(REGISTRY_ENDS));
+        if image.features().level(REGISTRY_VERSION) > 0 {
+            export.warnings.insert(REGISTRY_ENDS);
+        }
         for record in image.to_records() {
             let converted = export.convert(record)?;
             export.records.extend(converted);
@@ -214,7 +214,9 @@ impl Export {
     fn config(&mut self, record: &ConfigRecord) -> Option<MetadataRecord> {
         let ConfigRecord { resource, key, value } = record;
         if Grant::is_key(key) {
-            self.warnings.extend((self.level >= DEAD_LETTER_LEVEL).then_some(GRANTS_END));
+            if self.level >= DEAD_LETTER_LEVEL {
+                self.warnings.insert(GRANTS_END);
+            }
             return None;
         }
         let newer = NEWER_KEYS.into_iter().find(|(newer, _)| *newer == &**key);

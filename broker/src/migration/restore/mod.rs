@@ -153,8 +153,12 @@ impl Restore {
         ]);
         let mut words = vec!["sapwood server restore".to_owned()];
         words.extend(options.map(|(name, value)| format!("--{name} {}", shell_word(&value))));
-        words.extend(self.node.lenient.then(|| "--lenient".to_owned()));
-        words.extend(self.accept_loss.then(|| "--accept-loss".to_owned()));
+        if self.node.lenient {
+            words.push("--lenient".to_owned());
+        }
+        if self.accept_loss {
+            words.push("--accept-loss".to_owned());
+        }
         if self.download {
             words.push("--download".to_owned());
         }

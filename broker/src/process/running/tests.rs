@@ -95,7 +95,9 @@ async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
     for name in ["the maintenance of a log dir", "the recording of events"] {
         assert!(restarted.iter().any(|task| task.name == name), "{name}");
     }
-    restarted.iter().for_each(|task| task.inject_panic());
+    for task in restarted.iter() {
+        task.inject_panic();
+    }
     for task in restarted {
         let has_restarted = async {
             while task.starts() < 2 {

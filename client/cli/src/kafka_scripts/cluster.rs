@@ -156,7 +156,9 @@ async fn cluster(parsed: &Parsed, output: &mut Output) -> Result<(), JavaExcepti
         Some(API_VERSIONS) => {
             client.reach_wrapped("listNodes", output).await?;
             let brokers = broker_api_versions::of_each(&client).await;
-            brokers.map_err(JavaException::wrapped)?.iter().for_each(|line| output.line(line));
+            for line in brokers.map_err(JavaException::wrapped)?.iter() {
+                output.line(line);
+            }
             Ok(())
         }
         _ => cluster_id(&client, output).await,

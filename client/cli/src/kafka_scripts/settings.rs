@@ -105,7 +105,9 @@ mod tests {
 
     fn properties(pairs: &[(&str, &str)]) -> Properties {
         let mut properties = Properties::default();
-        pairs.iter().for_each(|(key, value)| properties.set(key, *value));
+        for (key, value) in pairs.iter() {
+            properties.set(key, *value);
+        }
         properties
     }
 

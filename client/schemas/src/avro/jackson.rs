@@ -47,7 +47,9 @@ fn without_comments(text: &str) -> Vec<u8> {
 
 /// Blanks a comment, and returns its length.
 fn blank(comment: &mut [u8]) -> usize {
-    comment.iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
+    for byte in comment.iter_mut().filter(|byte| **byte != b'\n') {
+        *byte = b' ';
+    }
     comment.len()
 }
 

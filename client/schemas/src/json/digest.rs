@@ -24,7 +24,9 @@ fn write(value: &Value, hasher: &mut impl Hasher) {
         Value::Number(number) => number.to_string().hash(hasher),
         Value::Array(items) => {
             items.len().hash(hasher);
-            items.iter().for_each(|item| write(item, hasher));
+            for item in items.iter() {
+                write(item, hasher);
+            }
         }
         Value::Object(entries) => {
             let mut entries: Vec<_> = entries.iter().collect();

@@ -75,7 +75,9 @@ impl<'a> Effort<'a> {
         for (name, value) in properties {
             let mut subschemas = Vec::from_iter(node.named("properties", name));
             for child in node.all("patternProperties") {
-                subschemas.extend(self.search(&child.name, name)?.then_some(child.node));
+                if self.search(&child.name, name)? {
+                    subschemas.push(child.node);
+                }
             }
             if subschemas.is_empty() {
                 subschemas.extend(

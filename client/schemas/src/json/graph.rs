@@ -91,7 +91,9 @@ impl<'a> Reader<'a> {
             Value::Object(keywords) => self.read_keywords(&mut node, place, keywords)?,
             Value::Bool(literal) => {
                 node.literal = Some(*literal);
-                node.facets.extend((!literal).then_some(Facet::Nothing));
+                if !literal {
+                    node.facets.push(Facet::Nothing);
+                }
             }
             _ => return Err("an object or a boolean is expected".into()),
         }

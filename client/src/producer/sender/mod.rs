@@ -181,7 +181,9 @@ impl Sender {
         if let Some(transaction) = transaction.as_mut().filter(|_| is_sending) {
             transaction.record_sent();
         }
-        plan.expired.iter().for_each(|(_, error)| state.record_failure(error));
+        for (_, error) in plan.expired.iter() {
+            state.record_failure(error);
+        }
         drop(state);
         for node in missing.into_inner() {
             self.connect(node);
@@ -311,7 +313,9 @@ impl Sender {
         if !is_over && (sequence_error || error.is_retriable()) {
             let sequence = batch.stamp.map(|stamp| stamp.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
-            self.shared.watcher.iter().for_each(|watcher| watcher.retrying(&error));
+            for watcher in self.shared.watcher.iter() {
+                watcher.retrying(&error);
+            }
             queue.requeue(now, batch, error, lost_track, &limits);
         } else {
             state.fail_batch(&batch, matches!(error, Error::Refused { .. }), &error);

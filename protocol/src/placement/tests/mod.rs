@@ -263,7 +263,9 @@ proptest! {
         for one in balance_disks(&disks) {
             for disk in &mut disks {
                 disk.replicas.retain(|(id, _)| *id != one.partition);
-                disk.replicas.extend((disk.path == one.to).then(|| (one.partition.clone(), one.bytes)));
+                if disk.path == one.to {
+disk.replicas.push((one.partition.clone(), one.bytes));
+}
             }
         }
         prop_assert_eq!(balance_disks(&disks), []);

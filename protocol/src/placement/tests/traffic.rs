@@ -84,7 +84,9 @@ proptest! {
     ) {
         let before = with_traffic(created(&brokers("---"), factor, &topics), &rates);
         let mut brokers = brokers(&drawn.iter().map(|(rack, ..)| *rack).collect::<String>());
-        brokers.iter_mut().zip(drawn).for_each(|(broker, (_, state, _))| broker.state = state);
+        for (broker, (_, state, _)) in brokers.iter_mut().zip(drawn) {
+broker.state = state;
+}
         let broker = |id: &NodeId| &brokers[id.get() as usize - 1];
         let racks = |ids: &[NodeId]| ids.iter().map(|id| &broker(id).rack).collect::<BTreeSet<_>>().len();
         let planner = balanced(brokers.clone(), before.clone());

@@ -150,7 +150,9 @@ impl Content {
         let len = len as usize;
         self.set_lens.push((change, len));
         for pages in [&self.now, &*self.durable].map(|pages| pages.numbers(len, self.len)) {
-            pages.into_iter().for_each(|page| self.touched(page));
+            for page in pages {
+                self.touched(page);
+            }
         }
         self.now.cut(len);
         self.len = len;

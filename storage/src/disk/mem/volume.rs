@@ -70,7 +70,9 @@ impl MemDisk {
     pub fn repair_devices(&self) {
         let mut world = self.world();
         (world.hung, world.has_hung, world.unreadable) = (None, false, None);
-        world.volumes.iter_mut().for_each(|volume| volume.is_broken = false);
+        for volume in world.volumes.iter_mut() {
+            volume.is_broken = false;
+        }
     }
 
     /// Copies a directory as it is visible now.

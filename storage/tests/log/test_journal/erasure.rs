@@ -39,7 +39,9 @@ fn no_record_stays_for_a_minute_whatever_follows_it() {
         let mut machine = Machine::new(1);
         let case = format!("{burst} records, period {period}");
         let mut process = machine.restart("new");
-        (0..burst).for_each(|at| write(&mut machine, &mut process, at % LOGS, 1500));
+        for at in 0..burst {
+            write(&mut machine, &mut process, at % LOGS, 1500);
+        }
         assert!(has_value_of(&machine, 1000), "{case}");
         for step in 1..=80 {
             if step % period == 0 {
@@ -61,6 +63,8 @@ fn an_idle_log_dir_is_not_written_to() {
     let is_idle = |_| process.checkpoint(PAUSE).is_ok() && process.journal.is_idle();
     assert!((0..80).any(is_idle) && !has_value_of(&machine, 100));
     let before = machine.disk.changes();
-    (0..80).for_each(|_| process.checkpoint(PAUSE).expect("no fault"));
+    for _ in 0..80 {
+        process.checkpoint(PAUSE).expect("no fault");
+    }
     assert_eq!(machine.disk.changes(), before);
 }

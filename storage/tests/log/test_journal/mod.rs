@@ -175,7 +175,9 @@ impl Machine {
                 let unique = Uuid::from_u128(self.below(u64::MAX).into());
                 process.dir.retire(&partition(at), Retire::Delete, unique)?;
                 self.written[at].clear();
-                self.topics.iter_mut().for_each(|topics| topics[at] += 1);
+                for topics in self.topics.iter_mut() {
+                    topics[at] += 1;
+                }
                 process.logs[at] = self.open(process, at)?;
                 return Ok(());
             }
@@ -298,7 +300,9 @@ fn a_round_takes_one_write_and_one_sync_and_no_space() {
 fn crashed() -> (Machine, [PathBuf; 3]) {
     let mut machine = Machine::new(1);
     let mut process = machine.restart("new");
-    (0..6).for_each(|_| assert_eq!(machine.round(&mut process).expect("no fault"), LOGS));
+    for _ in 0..6 {
+        assert_eq!(machine.round(&mut process).expect("no fault"), LOGS);
+    }
     machine.disk.crash(1);
     (machine, ["000", "001", "002"].map(|name| Path::new("data").join(DIR_NAME).join(name)))
 }
@@ -363,7 +367,9 @@ fn a_replay_never_sets_the_time_of_a_segment_back() {
         machine.disk.set_time(TimestampMs(written));
         let mut process = machine.restart("new");
         machine.round(&mut process).expect("no fault");
-        (0..LOGS).for_each(|at| process.flush(at).expect("no fault"));
+        for at in 0..LOGS {
+            process.flush(at).expect("no fault");
+        }
         assert_eq!(machine.round(&mut process).expect("no fault"), LOGS);
         machine.disk.crash(1);
         machine.disk.set_time(TimestampMs(0));

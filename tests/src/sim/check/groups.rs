@@ -80,7 +80,9 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
         let overlaps = |one: &&mut Commit<'_>| {
             one.requested_at < end && timed.at <= one.settled.max(one.repeated)
         };
-        commits.iter_mut().filter(overlaps).for_each(|one| one.repeated = one.repeated.max(end));
+        for one in commits.iter_mut().filter(overlaps) {
+            one.repeated = one.repeated.max(end);
+        }
     }
     commits
 }

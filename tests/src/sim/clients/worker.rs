@@ -110,7 +110,9 @@ async fn process(
     if polled.is_empty() {
         return;
     } else if rng.random_ratio(1, 10) {
-        polled.iter().for_each(|delivery| consumer.acknowledge(delivery, AcknowledgeType::Renew));
+        for delivery in polled.iter() {
+            consumer.acknowledge(delivery, AcknowledgeType::Renew);
+        }
         drop(consumer.commit().await);
     }
     sleep(Duration::from_millis(rng.random_range(0..100))).await;

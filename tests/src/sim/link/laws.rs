@@ -39,7 +39,9 @@ pub(super) async fn watch(pair: &Pair) {
         let origin = if is_at_source { &pair.source } else { &pair.here };
         origin.durability.adopt(&pair.promised);
         if tick.is_multiple_of(TICKS_PER_OFFSET_CHECK) {
-            sides.iter_mut().for_each(|(world, commits)| commits.check(world));
+            for (world, commits) in sides.iter_mut() {
+                commits.check(world);
+            }
         }
     }
 }
@@ -153,7 +155,9 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
                     .iter()
                     .flat_map(|link| &link.events)
                     .any(|event| event.contains("truncated"));
-                counts.extend(is_truncated.then_some(("truncated copy", 1_u32)));
+                if is_truncated {
+                    counts.insert("truncated copy", 1_u32);
+                }
                 ours.retain(|of, _| &*of.topic == EVENTS);
                 return ours;
             }

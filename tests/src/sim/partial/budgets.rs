@@ -91,7 +91,9 @@ async fn skewed_topic(stage: &mut Stage) -> Result<()> {
 /// Restarts a broker, perhaps the one that plans, and sets a clock wrong.
 async fn disturb(stage: &mut Stage) -> Result<()> {
     // Two wrong clocks are a majority, even if one of them was corrected a moment ago.
-    (1..=3).for_each(|id| _ = stage.node(NodeId(id)).set_clock(0));
+    for id in 1..=3 {
+        _ = stage.node(NodeId(id)).set_clock(0);
+    }
     sleep(Duration::from_secs(20)).await;
     let id = NodeId(stage.rng.random_range(1..=3));
     let error = stage.rng.random_range(-2..=2) * 86_400_000;

@@ -104,7 +104,9 @@ impl Stage {
     }
 
     pub(super) fn crash_all(&mut self, crash: Crash) {
-        self.fleet.processes.iter_mut().for_each(|process| process.die(crash));
+        for process in self.fleet.processes.iter_mut() {
+            process.die(crash);
+        }
     }
 
     pub(super) fn node(&mut self, id: NodeId) -> &mut Process {

@@ -220,14 +220,14 @@ async fn spoiled_leader(stage: &mut Stage, original: &Original, is_restored: boo
     }
     stage.start_stopped().await?;
     // The others take longer to bring their copies back than an unverified replica waits for them.
-    [2, 3].map(NodeId).iter().for_each(|id| {
-        stage.world.disk(*id).set_latency(storage::disk::Work::Sync, Duration::from_millis(700))
-    });
+    for id in [2, 3].map(NodeId).iter() {
+        stage.world.disk(*id).set_latency(storage::disk::Work::Sync, Duration::from_millis(700));
+    }
     stage.admin().undelete_topic(original.id, "logs").await?;
     sleep(2 * super::stage::SESSION).await;
-    [2, 3].map(NodeId).iter().for_each(|id| {
-        stage.world.disk(*id).set_latency(storage::disk::Work::Sync, Duration::ZERO)
-    });
+    for id in [2, 3].map(NodeId).iter() {
+        stage.world.disk(*id).set_latency(storage::disk::Work::Sync, Duration::ZERO);
+    }
     check(stage, original, "logs").await
 }
 
@@ -235,7 +235,9 @@ async fn no_copy(stage: &mut Stage, original: &Original) -> Result<()> {
     delete(stage).await?;
     stage.crash_all(Crash::Killed);
     for id in stage.world.shape.brokers() {
-        folders(stage, id).iter().for_each(|folder| stage.world.disk(id).restore(folder, None));
+        for folder in folders(stage, id).iter() {
+            stage.world.disk(id).restore(folder, None);
+        }
     }
     stage.start_stopped().await?;
     stage.admin().undelete_topic(original.id, "logs").await?;

@@ -59,7 +59,9 @@ impl Control {
         let mut out = Effects::new();
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
         let (records, mut answers) = out.into_parts();
-        records.iter().for_each(|record| self.controller.apply(record));
+        for record in records.iter() {
+            self.controller.apply(record);
+        }
         if !records.is_empty() {
             self.images.push(self.controller.image().clone());
         }

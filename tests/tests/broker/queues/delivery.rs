@@ -131,7 +131,9 @@ async fn a_poison_record_costs_only_itself() {
         let acknowledge_type =
             if offsets.contains(&17) { AcknowledgeType::Release } else { AcknowledgeType::Accept };
         accepted += if acknowledge_type == AcknowledgeType::Accept { offsets.len() } else { 0 };
-        offsets.into_iter().for_each(|offset| ada.decide(offset..offset + 1, acknowledge_type));
+        for offset in offsets {
+            ada.decide(offset..offset + 1, acknowledge_type);
+        }
     }
     assert_eq!(accepted, 39);
 }
@@ -168,7 +170,9 @@ async fn the_last_delivery_of_a_record_is_alone_in_its_response() {
                 assert_eq!(records.len(), 1, "with a limit of {limit}: {records:?}");
                 last_deliveries += 1;
             }
-            partitions.iter_mut().for_each(|it| it.acknowledgement_batches.clear());
+            for partition in partitions.iter_mut() {
+                partition.acknowledgement_batches.clear();
+            }
             for result in results(&response) {
                 let index = result.partition_index as usize;
                 let acknowledge_type =
@@ -204,7 +208,9 @@ async fn only_committed_records_are_delivered_if_the_group_wants_that() {
 #[tokio::test]
 async fn deleted_records_are_counted_and_skipped() {
     let queue = Queue::start(&[]).await;
-    (0..3).for_each(|_| queue.write(10));
+    for _ in 0..3 {
+        queue.write(10);
+    }
     let mut ada = queue.join("ada");
     ada.take(2);
     queue.run("topic trim jobs --offset 20 --yes");

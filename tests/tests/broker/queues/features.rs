@@ -76,7 +76,9 @@ async fn a_group_reads_no_further_than_it_can_track() {
         ("share.partition.max.waiting.records", "100"),
     ])
     .await;
-    (0..5).for_each(|_| queue.write(50));
+    for _ in 0..5 {
+        queue.write(50);
+    }
     let mut ada = queue.join("ada");
     ada.assert_idle();
     let is_full = async || {
@@ -107,7 +109,9 @@ async fn a_batch_is_not_decompressed_into_memory() {
 async fn an_old_backlog_expires_and_is_counted() {
     let queue = Queue::start(&[("share.record.ttl.ms", "60000")]).await;
     let old = Record::new(name(TOPIC), "job").timestamp(TimestampMs(wait::wall_ms() - 120_000));
-    (0..30).for_each(|_| queue.write_batch(std::iter::repeat_n(old.clone(), 1_000)));
+    for _ in 0..30 {
+        queue.write_batch(std::iter::repeat_n(old.clone(), 1_000));
+    }
     queue.write(1);
     assert_eq!(queue.join("ada").take_offsets(500), [30_000]);
     queue.await_count("abandoned_records", ",reason=\"expired\"", 30_000.0);

@@ -124,7 +124,9 @@ async fn a_record_that_its_topic_took_compressed_arrives_whole() {
     let queue = Queue::start(&[NAME, COPY]).await;
     queue.create_dead_letter_topic().await;
     let values = [vec![b'x'; 1_200_000], vec![b'y'; 20 << 20]];
-    values.iter().for_each(|value| write_compressed(&queue, value, &[]));
+    for value in values.iter() {
+        write_compressed(&queue, value, &[]);
+    }
     let _ada = reject(&queue, 0..2);
     for (letter, value) in queue.dead_letters(2).await.iter().zip(&values) {
         assert_eq!((letter.key.as_deref(), letter.headers.len()), (Some(&b"key"[..]), 6));

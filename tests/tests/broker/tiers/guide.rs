@@ -136,7 +136,9 @@ fn the_commands_of_the_guide_work() {
 
     // Each real restore adds a cluster to its store, so each gets a copy.
     let stores = ["one", "three"].map(|name| laptop.home().join(name));
-    stores.iter().for_each(|store| copy(&bucket, store));
+    for store in stores.iter() {
+        copy(&bucket, store);
+    }
     guide.run("dev-restore", &laptop, &broker);
     let dev = guide.dev("dev-again", &laptop);
     assert_has_all_records(&guide.run("read", &laptop, &broker));

@@ -147,7 +147,9 @@ async fn a_reassignment_a_full_disk_and_a_broker_that_is_cut_off_are_told_apart(
     );
 
     // Frozen processes are as silent as those behind a broken network.
-    watched.cluster.brokers[1..].iter().for_each(|broker| signal::freeze(broker.pid()));
+    for broker in watched.cluster.brokers[1..].iter() {
+        signal::freeze(broker.pid());
+    }
     let cut_off = r"No other node responds to this node \(1\)\. Either their machines are down, or";
     browser.sees("cut-off", &watched, (1, "/"), &first(cut_off));
     watched.shows(1, "/readyz", "^not ok controller: no controller responds");

@@ -22,7 +22,9 @@ fn retries_are_not_appended_while_most_replicas_are_down() {
     let mut shipping = endurance.ship().expect("the client starts");
     endurance.await_more(500, &mut shipping).expect("records are acknowledged");
     let [survivor, others @ ..] = &mut cluster.brokers[..] else { panic!("three brokers") };
-    others.iter_mut().for_each(|broker| broker.kill());
+    for broker in others.iter_mut() {
+        broker.kill();
+    }
     wait::pause(OUTAGE);
     std::thread::scope(|scope| {
         for broker in others {

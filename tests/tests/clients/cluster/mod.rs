@@ -69,7 +69,9 @@ fn three_brokers_killed_at_once_lose_nothing() {
     let mut shipping = endurance.ship().expect("the client starts");
     for _ in 0..5 {
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
-        cluster.brokers.iter_mut().for_each(|broker| broker.kill());
+        for broker in cluster.brokers.iter_mut() {
+            broker.kill();
+        }
         std::thread::scope(|scope| {
             for broker in &mut cluster.brokers {
                 scope.spawn(|| broker.restart().expect("the broker restarts"));

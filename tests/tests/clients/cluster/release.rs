@@ -166,7 +166,9 @@ async fn kafka_brings_the_outdated_nodes_of_a_released_cluster_up_to_date() {
     let mut running = Vec::new();
     for pair in [[outdated, latest], [middle, observer]] {
         let started = pair.map(|node| kafka.launch(node).expect("Java"));
-        pair.iter().zip(&started).for_each(|(node, child)| await_listed(node, child));
+        for (node, child) in pair.iter().zip(&started) {
+            await_listed(node, child);
+        }
         running.extend(started);
     }
     assert_continues(observer, &topic).await;

@@ -17,7 +17,9 @@ impl Scenario {
     /// Writes records that consist of `word` and a number.
     fn write(&self, word: &str, count: usize) {
         let mut lines = String::new();
-        (0..count).for_each(|number| writeln!(lines, "{word} {number}").expect("a string"));
+        for number in 0..count {
+            writeln!(lines, "{word} {number}").expect("a string");
+        }
         let file = self.reader.dir().join(word);
         std::fs::write(&file, lines).expect("a file of lines");
         let file = file.display().to_string();

@@ -163,7 +163,9 @@ pub(crate) fn sort_out(found: &[Difference]) -> (Vec<&Difference>, Vec<&'static 
             let is_about = it.api == *api && versions.contains(&it.version);
             !(is_about && texts.all(|(pattern, text)| pattern.is_match(text)))
         });
-        stale.extend((unlisted.len() == before).then_some(row));
+        if unlisted.len() == before {
+            stale.push(row);
+        }
     }
     (unlisted, stale)
 }

@@ -174,7 +174,9 @@ fn no_delayed_record_is_early_or_lost_when_the_leader_is_killed() {
         for got in all.iter().filter(|got| got.offset >= 2) {
             let Some(due) = times[got.offset - 2] else { continue };
             assert!(got.at_ms >= due, "{queue}: {got:?} is due at {due}");
-            delays.extend((got.at_ms < killed).then_some(got.at_ms - due));
+            if got.at_ms < killed {
+                delays.push(got.at_ms - due);
+            }
         }
         delays.sort_unstable();
         println!("{queue}: 99 % were late by at most {:?} ms", delays.get(delays.len() * 99 / 100));

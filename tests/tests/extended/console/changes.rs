@@ -160,7 +160,9 @@ async fn silent_brokers_give_partial_pages_and_failed_forms_instead_of_hanging()
     let (cluster, [visitor, ..]) = cluster();
     orders(&TestClient::to(cluster.brokers[0].address())).await;
     visitor.complete("/topics/orders");
-    cluster.brokers[1..].iter().for_each(|broker| signal::freeze(broker.pid()));
+    for broker in cluster.brokers[1..].iter() {
+        signal::freeze(broker.pid());
+    }
     for path in ["/topics/orders", "/topics/orders/records", "/groups", "/transactions"] {
         visitor.sees(path, "This page is incomplete. Broker 2 does not answer");
     }

@@ -73,7 +73,9 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     ];
     for reason in reasons {
         assert!(prints("group describe workers", reason).contains("jobs 0 0 4 1 1 1 1 1"));
-        visitors.iter().for_each(|visitor| drop(visitor.sees("/groups/workers", reason)));
+        for visitor in visitors.iter() {
+            drop(visitor.sees("/groups/workers", reason));
+        }
     }
     visitors[0].sees("/groups", "workers share");
     prints("group list --types share", "workers Stable share");
@@ -183,7 +185,9 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     let client = TestClient::to(cluster.brokers[0].address());
     run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
     let (mut member, taken) = take_jobs(&client).await;
-    taken[1..].iter().for_each(|job| member.acknowledge(job, AcknowledgeType::Reject));
+    for job in taken[1..].iter() {
+        member.acknowledge(job, AcknowledgeType::Reject);
+    }
     member.commit().await.expect("the verdicts are stored");
     let page = visitor.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
     assert!(page.contains("Replay dead letters"), "{page}");

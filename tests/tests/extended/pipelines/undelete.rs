@@ -59,9 +59,9 @@ fn a_copy_that_was_shortened_in_the_trash_does_not_lead() {
         topics.join(" ")
     ));
     for topic in &topics {
-        [0..100, 100..200]
-            .into_iter()
-            .for_each(|numbers| write_numbers(&bootstrap, topic, numbers).expect("records"));
+        for numbers in [0..100, 100..200] {
+            write_numbers(&bootstrap, topic, numbers).expect("records");
+        }
     }
     run("topic delete -r m.* -y");
     let in_trash = || {

@@ -418,7 +418,9 @@ async fn one_user_cannot_take_all_sessions() {
 async fn a_quota_pauses_a_member_for_less_than_its_locks_last() {
     let queue = Queue::start(&[("share.record.lock.duration.ms", "4000")]).await;
     queue.run("quota set --user ANONYMOUS --fetch 1KB");
-    (0..2).for_each(|_| queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]));
+    for _ in 0..2 {
+        queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
+    }
     let response = queue.join("ada").fetch(1, 30_000);
     assert_eq!((acquired(&response).len(), response.throttle_time_ms), (1, 2_000));
     queue.join("bob").assert_idle();

@@ -11,7 +11,9 @@ async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash(
     })
     .await;
     let pair = [i64::MAX, 0].map(|at| Record::new(name(TOPIC), "").header("at", at.to_string()));
-    (0..90).for_each(|_| queue.write_batch(pair.iter().cycle().take(2_000).cloned()));
+    for _ in 0..90 {
+        queue.write_batch(pair.iter().cycle().take(2_000).cloned());
+    }
     let mut ada = queue.join("ada");
     let mut accepted = 0;
     while accepted < 90_000 {
@@ -41,7 +43,9 @@ async fn many_records_that_expire_between_waiting_ones_leave_the_locks_alone() {
     assert_eq!(ada.take_offsets(1), [0]);
     queue.set(&[("share.record.ttl.ms", "60000")]).await.expect("it is valid");
     let pair = [at(i64::MAX), at(0).timestamp(TimestampMs(wait::wall_ms() - 120_000))];
-    (0..40).for_each(|_| queue.write_batch(pair.iter().cycle().take(2_000).cloned()));
+    for _ in 0..40 {
+        queue.write_batch(pair.iter().cycle().take(2_000).cloned());
+    }
     queue.write(1);
     assert_eq!(ada.take_offsets(500), [80_001]);
     queue.await_count("abandoned_records", ",reason=\"expired\"", 40_000.0);

@@ -41,7 +41,9 @@ async fn a_member_gets_no_more_than_it_asks_for_and_not_the_rest_of_a_large_batc
 #[tokio::test]
 async fn the_edge_of_a_long_response_is_sent_as_it_is_stored() {
     let queue = Queue::start(&[("share.redelivery.backoff.ms", "1000")]).await;
-    (0..4).for_each(|_| queue.write(100));
+    for _ in 0..4 {
+        queue.write(100);
+    }
     let response = queue.join("ada").fetch(310, 60_000);
     assert_eq!(acquired(&response), counted(0..310, 1));
     let batches = results(&response).flat_map(|it| it.records.clone()).flat_map(batches);
@@ -134,7 +136,9 @@ async fn a_load_does_not_read_the_finished_records() {
     let job = |at: &str| Record::new(name(TOPIC), vec![0; 1_000]).header("at", at.to_owned());
     queue.write_batch([job(&(wait::wall_ms() + 3_600_000).to_string())]);
     // The leader counts each malformed header that it reads.
-    (0..40).for_each(|_| queue.write_batch(std::iter::repeat_n(job("noon"), 500)));
+    for _ in 0..40 {
+        queue.write_batch(std::iter::repeat_n(job("noon"), 500));
+    }
     let mut ada = queue.join("ada");
     let mut end = 1;
     while end <= 20_000 {

@@ -22,9 +22,9 @@ async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
     queue.write(6);
     let mut ada = queue.join("ada");
     ada.take(6);
-    [(0..1, Verdict::Accept), (1..2, Verdict::Release), (3..5, Verdict::Accept)]
-        .into_iter()
-        .for_each(|(at, it)| ada.decide(at, it));
+    for (at, it) in [(0..1, Verdict::Accept), (1..2, Verdict::Release), (3..5, Verdict::Accept)] {
+        ada.decide(at, it);
+    }
     let is_pruned = async || {
         let states = Vec::from_iter(
             (0..4).map(|index| partition(&name(TopicName::SHARE_GROUP_STATE), index)),
@@ -220,7 +220,9 @@ async fn nothing_is_confirmed_or_used_up_while_the_state_is_offline() {
     };
     wait::until_async("the state to move", LIMIT, has_moved).await.expect("it moves");
     cluster.brokers[1].kill();
-    first.iter().for_each(|delivery| consumer.acknowledge(delivery, Verdict::Accept));
+    for delivery in first.iter() {
+        consumer.acknowledge(delivery, Verdict::Accept);
+    }
     consumer.commit().await.expect_err("the outcome is unknown");
     assert!(consumer.poll(Duration::from_secs(1)).await.expect("no error").is_empty());
     let described = run_cli(&cluster, &["group", "describe", GROUP]);
@@ -251,7 +253,9 @@ async fn no_record_is_skipped_or_repeated_while_each_broker_is_killed() {
                 polled.iter().map(|it| (it.record.partition.clone(), it.record.offset)),
             );
             assert!(places.iter().all(|place| !confirmed.contains(place)));
-            polled.iter().for_each(|delivery| consumer.acknowledge(delivery, Verdict::Accept));
+            for delivery in polled.iter() {
+                consumer.acknowledge(delivery, Verdict::Accept);
+            }
             seen.extend(places.clone());
             confirmed.extend(consumer.commit().await.map(|()| places).unwrap_or_default());
         }

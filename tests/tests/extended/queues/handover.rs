@@ -20,7 +20,9 @@ impl Scene {
     async fn start(settings: &[(&str, &str)]) -> Self {
         let cluster = Cluster::start_with(3, |id, properties| {
             short_timeouts(id, properties);
-            settings.iter().for_each(|(key, value)| _ = properties.set(key, value));
+            for (key, value) in settings.iter() {
+                _ = properties.set(key, value);
+            }
         })
         .expect("a cluster");
         let client = TestClient::to(cluster.brokers[2].address());

@@ -84,7 +84,9 @@ impl Leaders {
 #[tokio::test]
 async fn a_fetch_does_not_wait_while_another_leader_has_a_backlog() {
     let mut it = Leaders::start("").await;
-    (0..2).for_each(|_| it.write());
+    for _ in 0..2 {
+        it.write();
+    }
     it.assert_hinted();
     assert_eq!(it.busy.take_offsets(1), [1]);
     // The job takes longer than one hint holds.
@@ -101,7 +103,9 @@ async fn a_fetch_does_not_wait_while_another_leader_has_a_backlog() {
 #[tokio::test]
 async fn a_backlog_behind_the_limit_on_locks_is_hinted_only_when_there_is_room() {
     let mut it = Leaders::start("share.partition.max.record.locks=100").await;
-    (0..101).for_each(|_| it.write());
+    for _ in 0..101 {
+        it.write();
+    }
     let mut held = 0;
     while held < 100 {
         held += it.busy.take(100).len();
@@ -126,7 +130,9 @@ async fn a_record_is_hinted_only_after_its_backoff() {
 #[tokio::test]
 async fn hints_stop_if_no_member_comes_for_the_records_and_resume_with_a_delivery() {
     let mut it = Leaders::start("share.record.lock.duration.ms=3000").await;
-    (0..2).for_each(|_| it.write());
+    for _ in 0..2 {
+        it.write();
+    }
     it.assert_hinted();
     it.await_quiet();
     it.write();

@@ -77,7 +77,9 @@ async fn a_tenant_pays_for_the_partitions_of_its_sessions() {
 #[tokio::test]
 async fn a_window_stops_growing_when_its_tenant_has_no_room() {
     let (queue, mut ada) = start(&[("share.delivery.delay.ms", "600000")]).await;
-    (0..6).for_each(|_| queue.write(10_000));
+    for _ in 0..6 {
+        queue.write(10_000);
+    }
     let is_stopped = async || {
         ada.assert_idle();
         queue.describe().await.obstacles.iter().any(|why| why.contains("client.memory.max.bytes"))

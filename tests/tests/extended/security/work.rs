@@ -106,7 +106,9 @@ fn the_time_in_every_work_queue_counts_toward_the_request_quota() {
             "secret",
         );
         let began = wait::now();
-        (0..3).for_each(|_| job(&mut client));
+        for _ in 0..3 {
+            job(&mut client);
+        }
         assert!(began.elapsed().as_secs() >= 1, "{name} is not throttled");
     }
 }

@@ -80,7 +80,9 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
     });
     // Returns the last round, once its backup has been written and older ones have expired.
     let settle = || {
-        (0..3).for_each(|_| tiered.await_backup());
+        for _ in 0..3 {
+            tiered.await_backup();
+        }
         folder.backups().last().expect("a backup").backup_generation
     };
     tiered.log.create(&format!("-p {PARTITIONS}"));

@@ -13,7 +13,9 @@ const AUTOMATIC: &str = "cluster config set cluster.balance.interval.ms=1000 clu
 /// Starts a cluster in which only the first broker is a controller.
 fn start(brokers: usize) -> Cluster {
     let mut cluster = Cluster::of_one().expect("a broker");
-    (1..brokers).for_each(|_| cluster.join("broker").expect("another broker"));
+    for _ in 1..brokers {
+        cluster.join("broker").expect("another broker");
+    }
     cluster
 }
 

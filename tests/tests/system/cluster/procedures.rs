@@ -147,7 +147,9 @@ async fn a_lost_quorum_is_recovered_from_one_survivor() {
     let refusal = refuses(&mut cluster.brokers[2]);
     assert!(refusal.contains("node 1 has recovered the quorum without this disk"), "{refusal}");
     wipe(&cluster.brokers[2]).expect("remove the disk's data");
-    cluster.brokers[1..].iter_mut().for_each(|new| new.restart().expect("the broker starts"));
+    for new in cluster.brokers[1..].iter_mut() {
+        new.restart().expect("the broker starts");
+    }
     succeeds_in_time(&cluster, &["cluster", "health"]);
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     // The replacements have the votes and the records to do without the survivor.

@@ -252,7 +252,9 @@ async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = create(&client, 12, &[1, 2, 3], 1).await;
     write(&client, &topic, 12, 0..400).await;
-    cluster.brokers.iter_mut().for_each(|broker| broker.kill());
+    for broker in cluster.brokers.iter_mut() {
+        broker.kill();
+    }
     std::thread::scope(|scope| {
         for broker in &mut cluster.brokers[..2] {
             scope.spawn(|| broker.restart().expect("the broker restarts"));

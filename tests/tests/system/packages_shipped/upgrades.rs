@@ -136,7 +136,11 @@ fn a_node_that_is_only_a_controller_can_stop_while_a_majority_remains() {
             wait::until("the answer", LIMIT, || (can_stop().code == Some(code)).then_some(()));
         assert!(answered.is_ok(), "node {id}: {}", can_stop().err);
     };
-    (0..3).for_each(|id| answers(id, 0));
+    for id in 0..3 {
+        answers(id, 0);
+    }
     nodes[2].kill();
-    (0..2).for_each(|id| answers(id, 10));
+    for id in 0..2 {
+        answers(id, 10);
+    }
 }

@@ -296,7 +296,9 @@ impl<T> Decided<T> {
         let mut out = Effects::new();
         controller.handle(now, input, &mut out);
         let (records, outputs) = out.into_parts();
-        records.iter().for_each(|record| controller.apply(record));
+        for record in records.iter() {
+            controller.apply(record);
+        }
         self.entries.add(&records, controller.image().features().metadata_version());
         // There is only one proposal at a time, so immediate and deferred outputs are released together.
         self.answers.extend(outputs.into_iter().map(|(_, answer)| answer));

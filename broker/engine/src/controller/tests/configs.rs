@@ -178,7 +178,9 @@ fn a_resource_must_exist_and_be_named_once_in_a_request() {
     }
     let resources = vec![(logs(), vec![]), (logs(), vec![])];
     let reply = harness.call(IncrementalAlterConfigs { resources, validate_only: false });
-    reply.into_iter().for_each(|each| assert_eq!(code(each), ErrorCode::InvalidRequest));
+    for each in reply {
+        assert_eq!(code(each), ErrorCode::InvalidRequest);
+    }
 }
 
 #[test]

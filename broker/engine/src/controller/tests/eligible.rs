@@ -68,7 +68,9 @@ fn an_eligible_replica_replaces_a_leader_that_cannot_serve_but_not_a_full_one() 
         [(Condition::Full, 1), (Condition::Unverified, 3), (Condition::Failed, 3)]
     {
         let mut harness = wants_two();
-        (2..=3).for_each(|id| dies(&mut harness, id));
+        for id in 2..=3 {
+            dies(&mut harness, id);
+        }
         returns(&mut harness, 3);
         let topic = harness.controller.image().topic("logs").expect("it exists").id;
         let partitions = vec![((topic, PartitionIndex(0)), condition)];
@@ -88,7 +90,9 @@ fn an_eligible_replica_replaces_a_leader_that_cannot_serve_but_not_a_full_one() 
 #[test]
 fn lowering_min_insync_replicas_clears_the_eligible_replicas() {
     let mut harness = wants_two();
-    (2..=3).for_each(|id| dies(&mut harness, id));
+    for id in 2..=3 {
+        dies(&mut harness, id);
+    }
     assert_eq!(state(&harness), (Some(1), nodes(&[1]), nodes(&[3])));
     set(&mut harness, "min.insync.replicas", "1");
     assert_eq!(state(&harness), (Some(1), nodes(&[1]), nodes(&[])));

@@ -72,7 +72,9 @@ impl Harness {
         let mut out = Effects::new();
         self.controller.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
-        records.iter().for_each(|record| self.controller.apply(record));
+        for record in records.iter() {
+            self.controller.apply(record);
+        }
         self.log.extend(records);
         outputs.into_iter().map(|(_, answer)| answer).collect()
     }
@@ -123,7 +125,9 @@ impl Harness {
                 let request =
                     AlterPartition { broker: leader, broker_epoch, partitions: vec![change] };
                 let outcomes = self.call(request).expect("a current epoch");
-                outcomes.into_iter().for_each(|outcome| drop(outcome.expect("the ISR shrinks")));
+                for outcome in outcomes {
+                    drop(outcome.expect("the ISR shrinks"));
+                }
             }
         }
     }

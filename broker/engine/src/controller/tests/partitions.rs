@@ -33,10 +33,14 @@ fn a_topic_that_a_request_names_twice_is_neither_extended_nor_deleted() {
     let more = |count| MorePartitions { name: "logs".into(), count, assignments: None };
     let reply =
         harness.call(CreatePartitions { topics: vec![more(2), more(3)], validate_only: false });
-    reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
+    for topic in reply {
+        assert_eq!(code(topic), ErrorCode::InvalidRequest);
+    }
     let topic = || TopicRef::Name("logs".into());
     let reply = harness.call(DeleteTopics { topics: vec![topic(), topic()] });
-    reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
+    for topic in reply {
+        assert_eq!(code(topic), ErrorCode::InvalidRequest);
+    }
     assert_eq!(harness.partition("logs", 0).replicas.len(), 1);
 }
 
@@ -63,7 +67,9 @@ fn the_partition_count_can_only_increase() {
 fn the_limit_for_new_partitions_applies_to_the_whole_request() {
     let mut harness = Harness::with_brokers(&[1]);
     let names = ["a", "b", "c"];
-    names.iter().for_each(|name| drop(harness.create(name, 1, 1)));
+    for name in names.iter() {
+        drop(harness.create(name, 1, 1));
+    }
     let more =
         |name: &&str| MorePartitions { name: (*name).into(), count: 5_001, assignments: None };
     let topics = names.iter().map(more).collect();
@@ -530,10 +536,14 @@ fn a_reassignment_waits_for_a_lagging_replica_only_if_it_would_leave_too_few_cop
             let isr = Vec::from_iter(replicas.iter().map(|id| id.get()).filter(is_in_sync));
             let change = proposal(harness, &isr);
             propose(harness, 1, change).expect("a valid ISR");
-            (1..=4).for_each(|id| hear_from(harness, id));
+            for id in 1..=4 {
+                hear_from(harness, id);
+            }
             if harness.partition("logs", 0).successor.is_some() {
                 harness.hand_over("logs");
-                (1..=4).for_each(|id| hear_from(harness, id));
+                for id in 1..=4 {
+                    hear_from(harness, id);
+                }
             }
         };
         set_isr(&mut harness, &|id| isr.contains(id));

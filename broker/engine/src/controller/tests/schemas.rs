@@ -100,7 +100,9 @@ fn an_unclean_election_needs_an_operator_and_makes_the_epoch_jump() {
     let mut harness = taken_over();
     set(&mut harness, "unclean.leader.election.enable", "true").expect("a valid setting");
     for losses in 0..2 {
-        nodes(&[1, 2]).into_iter().for_each(|id| lose_replica(&mut harness, id));
+        for id in nodes(&[1, 2]) {
+            lose_replica(&mut harness, id);
+        }
         assert_eq!(code(elect_unclean(&mut harness, true)), ErrorCode::EligibleLeadersNotAvailable);
         assert_eq!(harness.partition(NAME, 0).epoch_jumps(), losses);
         assert_eq!(elect_unclean(&mut harness, false), Ok(()));

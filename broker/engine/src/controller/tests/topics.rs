@@ -126,7 +126,9 @@ fn the_number_of_partitions_that_a_request_creates_is_limited() {
     let mut harness = Harness::with_brokers(&[1]);
     let topics = vec![harness.new_topic("a", 6_000, 1), harness.new_topic("b", 6_000, 1)];
     let reply = harness.call(CreateTopics { topics, validate_only: false });
-    reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::PolicyViolation));
+    for topic in reply {
+        assert_eq!(code(topic), ErrorCode::PolicyViolation);
+    }
     let huge = harness.new_topic("c", i32::MAX, 1);
     assert_eq!(code(harness.create_one(huge)), ErrorCode::PolicyViolation);
 }

@@ -85,7 +85,9 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
     let subscriptions = members_by_subscription(subscribers);
     let mut wanted: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
     for (topics, members) in &subscriptions {
-        topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(members[0]));
+        for topic in topics.iter() {
+            wanted.entry(*topic).or_default().push(members[0]);
+        }
     }
     // The first member stands for all with its subscription, so that a comparison does not visit them.
     let mut by_first_members: BTreeMap<Vec<usize>, Vec<TopicId>> = BTreeMap::new();
@@ -113,7 +115,9 @@ fn members_by_subscription<'a>(
         let topics = subscribers[members[0]].topics;
         by_topics.entry(topics).or_default().extend(members);
     }
-    by_topics.values_mut().for_each(|members| members.sort_unstable());
+    for members in by_topics.values_mut() {
+        members.sort_unstable();
+    }
     by_topics
 }
 

@@ -85,7 +85,9 @@ impl ConsumerGroup {
             return None;
         }
         let mut support = Support::default();
-        classic.iter().for_each(|member| support.add(&member.protocols));
+        for member in classic.iter() {
+            support.add(&member.protocols);
+        }
         let ballots = classic.iter().map(|member| &member.protocols[..]);
         support.elect(ballots, classic.len()).filter(|_| self.size_max() <= config.record_bytes_max)
     }

@@ -90,7 +90,9 @@ impl<'a> Draft<'a> {
 
     /// Removes members, and the patterns that only they used.
     pub(super) fn remove(&mut self, ids: &[MemberId]) {
-        ids.iter().flat_map(member_tombstones).for_each(|fact| self.add(fact));
+        for fact in ids.iter().flat_map(member_tombstones) {
+            self.add(fact);
+        }
         self.forget_patterns();
     }
 

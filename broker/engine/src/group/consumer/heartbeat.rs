@@ -91,8 +91,12 @@ impl Coordinator {
         let current = draft.current(&request.member_id);
         let stale_pattern = stale_pattern(&draft, request, soft_state);
         let rebalance_timeout = draft.members[&request.member_id].rebalance_timeout;
-        tombstone.into_iter().for_each(|record| out.record(record));
-        draft.into_records(id).for_each(|record| out.record(record));
+        if let Some(record) = tombstone {
+            out.record(record);
+        }
+        for record in draft.into_records(id) {
+            out.record(record);
+        }
         self.take_over(now, id, out);
         let soft_state = self.soft_state.entry(id.clone()).or_default();
         if has_assigned {
@@ -269,7 +273,9 @@ fn admit(
 fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
     let member = draft.members.get(old).cloned();
     let target = draft.targets.get(old).cloned();
-    member_tombstones(old).into_iter().for_each(|fact| draft.add(fact));
+    for fact in member_tombstones(old) {
+        draft.add(fact);
+    }
     draft.add(Fact::Member(new.clone(), member));
     draft.add(Fact::Target(new.clone(), target));
 }

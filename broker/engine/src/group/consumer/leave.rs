@@ -56,7 +56,9 @@ impl Coordinator {
             (away.epoch, away.state, away.revoking) =
                 (STATIC_LEAVE_EPOCH, MemberState::Stable, PartitionSet::new());
             draft.add(Fact::Current(member.clone(), Some(away)));
-            draft.into_records(id).for_each(|record| out.record(record));
+            for record in draft.into_records(id) {
+                out.record(record);
+            }
             self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         } else {
             tracing::info!(group = %id, %member, "a member left the group");
@@ -112,6 +114,8 @@ impl Coordinator {
                 soft_state.unconfirmed.remove(member);
             }
         }
-        draft.into_records(id).for_each(|record| out.record(record));
+        for record in draft.into_records(id) {
+            out.record(record);
+        }
     }
 }

@@ -152,7 +152,9 @@ mod tests {
             classic: None,
         };
         let mut all = Subscriptions::default();
-        (0..1_000).for_each(|number| all.replace(None, Some(&member(number))));
+        for number in 0..1_000 {
+            all.replace(None, Some(&member(number)));
+        }
         all.set_pattern(&pattern, Some(&BTreeSet::from_iter((0..50_000).map(name))));
         all
     }

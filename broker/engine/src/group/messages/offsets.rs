@@ -78,7 +78,9 @@ pub struct OffsetCommitReply {
 impl OffsetCommitReply {
     pub(in crate::group) fn refused(mut self, error: ErrorCode) -> Self {
         let partitions = self.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-        partitions.for_each(|(_, outcome)| *outcome = error);
+        for (_, outcome) in partitions {
+            *outcome = error;
+        }
         self
     }
 }

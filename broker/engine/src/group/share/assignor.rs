@@ -31,15 +31,16 @@ pub(super) fn assign<'a>(
     // Topics with the same subscribers are balanced together.
     let mut pools = BTreeMap::<Vec<&MemberId>, Vec<_>>::new();
     for (name, topic) in topics.iter().filter(|(_, (_, indexes))| !indexes.is_empty()) {
-        subscribers
-            .remove(name)
-            .into_iter()
-            .for_each(|all| pools.entry(all).or_default().push(topic));
+        if let Some(all) = subscribers.remove(name) {
+            pools.entry(all).or_default().push(topic);
+        }
     }
     let mut subscribed = BTreeMap::<&MemberId, usize>::new();
     for (members, topics) in &pools {
         let count: usize = topics.iter().map(|(_, indexes)| indexes.len()).sum();
-        members.iter().for_each(|member| *subscribed.entry(member).or_default() += count);
+        for member in members.iter() {
+            *subscribed.entry(member).or_default() += count;
+        }
     }
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id, Partitions::new())).collect();
@@ -51,8 +52,9 @@ pub(super) fn assign<'a>(
         let sharing = sharing(widest, members.len());
         for (id, own) in members.iter().zip(spread(&partitions, sharing, members.len())) {
             let target = targets.entry(id).or_default();
-            own.into_iter()
-                .for_each(|(topic, index)| _ = target.entry(topic).or_default().insert(index));
+            for (topic, index) in own {
+                _ = target.entry(topic).or_default().insert(index);
+            }
         }
     }
     targets
@@ -68,7 +70,9 @@ fn spread<P: Copy>(partitions: &[P], sharing: usize, members: usize) -> Vec<Vec<
     let mut all = vec![Vec::new(); members];
     for (number, partition) in partitions.iter().enumerate() {
         let first = number * members / partitions.len();
-        (first..first + sharing).for_each(|member| all[member % members].push(*partition));
+        for member in first..first + sharing {
+            all[member % members].push(*partition);
+        }
     }
     all
 }
@@ -88,7 +92,9 @@ mod tests {
                 assert!(least <= PARTITIONS_MAX || readers <= 2);
                 assert!(all.iter().all(|own| (least.max(1)..=least + 1).contains(&own.len())));
                 let mut seen = vec![0; count];
-                all.into_iter().flat_map(BTreeSet::from_iter).for_each(|it| seen[it] += 1);
+                for it in all.into_iter().flat_map(BTreeSet::from_iter) {
+                    seen[it] += 1;
+                }
                 assert_eq!(seen, vec![readers; count]);
             }
         }

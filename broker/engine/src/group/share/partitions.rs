@@ -72,10 +72,9 @@ impl Topics {
         for it in value.initialized_topics {
             topics.entry(TopicId(it.topic_id), it.topic_name).initialized.extend(it.partitions);
         }
-        value
-            .deleting_topics
-            .into_iter()
-            .for_each(|it| topics.entry(TopicId(it.topic_id), it.topic_name).is_deleting = true);
+        for topic in value.deleting_topics {
+            topics.entry(TopicId(topic.topic_id), topic.topic_name).is_deleting = true;
+        }
         topics
     }
 
@@ -254,7 +253,9 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> Result<(), ApiError> {
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
-        entries.into_iter().for_each(|entry| out.record(Record::Share(id.clone(), entry.into())));
+        for entry in entries {
+            out.record(Record::Share(id.clone(), entry.into()));
+        }
         Ok(())
     }
 }

@@ -91,7 +91,9 @@ pub(super) fn assign(
                 .filter(|from| can_warm_up && processes.process(*from) != processes.process(to))
             {
                 member_states[to].after[ACTIVE].remove(&task);
-                member_states[to].after[WARMUP].extend((warmups > 0).then(|| task.clone()));
+                if warmups > 0 {
+                    member_states[to].after[WARMUP].insert(task.clone());
+                }
                 warmups = warmups.saturating_sub(1);
                 member_states[from].after[ACTIVE].insert(task);
             }
@@ -130,7 +132,9 @@ fn place_active(
         own.sort_by_key(|task| (warming.contains(*task), task.1));
         own.truncate(least + usize::from(extra > 0));
         extra -= usize::from(own.len() > least);
-        own.iter().for_each(|task| _ = free.remove(*task));
+        for task in own.iter() {
+            _ = free.remove(*task);
+        }
         state_of_member.after[ACTIVE].extend(own.into_iter().cloned());
     }
     let mut free = Vec::from_iter(free);
@@ -197,9 +201,9 @@ fn holders(
 ) -> BTreeMap<Task, Vec<usize>> {
     let mut holders = BTreeMap::<_, Vec<_>>::new();
     for (at, state_of_member) in member_states.iter().enumerate() {
-        tasks(state_of_member)
-            .into_iter()
-            .for_each(|task| holders.entry(task).or_default().push(at));
+        for task in tasks(state_of_member) {
+            holders.entry(task).or_default().push(at);
+        }
     }
     holders
 }

@@ -122,10 +122,12 @@ impl Coordinator {
         let response = response(&draft, (member, &request), (&layout, &notes, is_delayed), sent);
         let rebalance_timeout = duration(draft.members[member].rebalance_timeout_ms);
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
-        former
+        for it in former
             .into_iter()
             .chain(entries.into_iter().map(|entry| Record::Streams(id.clone(), entry.into())))
-            .for_each(|it| out.record(it));
+        {
+            out.record(it);
+        }
 
         let is_new = notes
             .began

@@ -244,7 +244,9 @@ impl Layout {
         );
         let mut readers = BTreeMap::<_, Vec<usize>>::new();
         for (at, part) in parts.iter().enumerate() {
-            sources(part).for_each(|name| readers.entry(name).or_default().push(at));
+            for name in sources(part) {
+                readers.entry(name).or_default().push(at);
+            }
         }
         // Each round visits the subtopologies that have got their first source in the round before.
         let mut ready = BTreeSet::from_iter(

@@ -128,7 +128,9 @@ impl Field for RemoteLog {
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         let mut log = Self::default();
-        Vec::take(input)?.iter().for_each(|update| log.apply(update));
+        for update in Vec::take(input)?.iter() {
+            log.apply(update);
+        }
         Ok(log)
     }
 }

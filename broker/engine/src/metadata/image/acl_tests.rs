@@ -30,7 +30,9 @@ fn image() -> Image {
     }
     let deleted = records.iter().step_by(3).map(|it| AclRecord { is_present: false, ..it.clone() });
     let mut image = Image::default();
-    records.iter().cloned().chain(deleted).for_each(|record| image.fold(&record.into()));
+    for record in records.iter().cloned().chain(deleted) {
+        image.fold(&record.into());
+    }
     image
 }
 

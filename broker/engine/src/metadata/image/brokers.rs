@@ -131,7 +131,9 @@ impl Brokers {
         if self.iter().all(|broker| broker.epoch < self.last_epoch) && self.last_epoch > 0 {
             records.push(BrokerEpochsRecord { last: self.last_epoch }.into());
         }
-        self.iter().for_each(|broker| broker.list(records));
+        for broker in self.iter() {
+            broker.list(records);
+        }
     }
 }
 

@@ -55,8 +55,12 @@ impl PartitionStateIndex {
         for anomaly in Anomaly::of(of) {
             self.anomalies.set_present((anomaly, topic.clone(), index), change > 0);
         }
-        of.leader.iter().for_each(|id| self.leaders.add(id, change));
-        of.replicas.iter().for_each(|id| self.replicas.add(id, change));
+        for id in of.leader.iter() {
+            self.leaders.add(id, change);
+        }
+        for id in of.replicas.iter() {
+            self.replicas.add(id, change);
+        }
     }
 }
 

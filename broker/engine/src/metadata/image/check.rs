@@ -29,7 +29,9 @@ impl Image {
     fn check_indexes(&self) -> Result<(), String> {
         let mut census = PartitionStateIndex::default();
         for topic in self.topics.iter() {
-            topic.numbered().for_each(|(index, it)| census.add(&topic.name, index, it));
+            for (index, it) in topic.numbered() {
+                census.add(&topic.name, index, it);
+            }
         }
         if census != *self.topics.census() {
             return Err("the census differs from the partitions".into());

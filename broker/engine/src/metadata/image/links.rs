@@ -77,7 +77,9 @@ impl Links {
         }
         self.links.remove(&record.name);
         let topics: Vec<TopicId> = self.topics_of(&record.name).map(|(id, _)| id).collect();
-        topics.into_iter().for_each(|id| self.forget_topic(id));
+        for id in topics {
+            self.forget_topic(id);
+        }
         let items: Vec<LinkedItem> = self.items_of(&record.name).cloned().collect();
         for item in items {
             self.items.remove(&item);

@@ -74,7 +74,9 @@ impl Image {
     #[must_use]
     pub fn apply(&self, records: &[Record]) -> Self {
         let mut next = self.clone();
-        records.iter().for_each(|record| next.fold(record));
+        for record in records.iter() {
+            next.fold(record);
+        }
         next
     }
 

@@ -137,7 +137,9 @@ impl Topics {
         let topic = self.by_name.remove(&name).expect("every topic id maps to a topic");
         self.dotted.remove(&(name_in_metrics(name.as_str()), id));
         self.partitions -= topic.partitions.len();
-        topic.numbered().for_each(|(index, partition)| self.census.remove(&name, index, partition));
+        for (index, partition) in topic.numbered() {
+            self.census.remove(&name, index, partition);
+        }
         topic
     }
 
@@ -176,7 +178,9 @@ impl Topics {
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
-        self.iter().for_each(|topic| topic.list(records));
+        for topic in self.iter() {
+            topic.list(records);
+        }
     }
 
     /// Returns a topic, and the census that must follow its changes.

@@ -260,7 +260,9 @@ impl Image {
         let mut records = Vec::new();
         topic.list(&mut records);
         records.extend(settings(&name, &trashed.config).map(Record::from));
-        records.iter().for_each(|record| self.fold(record));
+        for record in records.iter() {
+            self.fold(record);
+        }
         let former_name = trashed.topic.name.clone();
         let partitions = topic.partitions.len() as i32;
         self.trash.restored.insert(

@@ -69,7 +69,9 @@ impl Window {
                 _ => None,
             });
         }
-        self.waiting.iter_mut().zip(date).for_each(|(waiting, date)| waiting.pass_time(date.get()));
+        for (waiting, date) in self.waiting.iter_mut().zip(date) {
+            waiting.pass_time(date.get());
+        }
     }
 
     /// Returns the next time at which a lock, a backoff or a delay ends.
@@ -158,7 +160,9 @@ impl Window {
                 return acquired;
             }
             at = batch.offsets.end;
-            date.into_iter().for_each(|date| self.expire_records(batch.offsets.clone(), date));
+            if let Some(date) = date {
+                self.expire_records(batch.offsets.clone(), date);
+            }
             for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
                 let most = left.min(self.settings.locks_max - self.held);
                 let piece = self.piece(range.end - range.start, count);

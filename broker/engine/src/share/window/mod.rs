@@ -261,7 +261,9 @@ impl Window {
     pub fn stored(&mut self, version: u64) {
         assert_eq!(version, self.written.0, "one write is in progress at a time");
         self.written.1 = version;
-        self.waiting.iter_mut().for_each(|waiting| waiting.stored(version));
+        for waiting in self.waiting.iter_mut() {
+            waiting.stored(version);
+        }
     }
 
     /// Returns the records to write to the dead letter topic.
@@ -340,7 +342,9 @@ impl Window {
             if let Slot::Held(.., until) = new {
                 self.next_expiry = Some(self.next_expiry.map_or(until, |next| next.min(until)));
             }
-            self.waiting.iter_mut().for_each(|waiting| waiting.note(range.clone(), &new, version));
+            for waiting in self.waiting.iter_mut() {
+                waiting.note(range.clone(), &new, version);
+            }
             self.backoffs.extend(self.settings.backoff_of(&range, &new));
             self.available.include(range.clone(), matches!(new, Slot::Available(_)));
             self.locked.include(range.clone(), new.is_held());

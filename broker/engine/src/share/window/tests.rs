@@ -180,9 +180,9 @@ fn a_poison_record_costs_only_itself() {
         if records.contains(&6) {
             queue.window.release_all("a", queue.now());
         } else {
-            records
-                .iter()
-                .for_each(|at| queue.acknowledge("a", *at..at + 1, ACCEPT).expect("it holds them"));
+            for at in records.iter() {
+                queue.acknowledge("a", *at..at + 1, ACCEPT).expect("it holds them");
+            }
             accepted.extend(records.iter().copied());
         }
     }
@@ -334,7 +334,9 @@ proptest! {
                     let kind = [RELEASE, REJECT, ACCEPT][usize::from(event - 3).min(2)];
                     prop_assert_eq!(queue.acknowledge(member, offset..offset + 1, kind), Ok(()));
                     holders.remove(&offset);
-                    finished.extend((kind != RELEASE).then_some(offset));
+                    if kind != RELEASE {
+finished.insert(offset);
+}
                 },
                 9 => { queue.store(); stored.clone_from(&finished); }
                 10 => { queue.fail_over(); holders.clear(); finished.clone_from(&stored); }

@@ -88,7 +88,9 @@ impl Waiting {
             self.finishing.pop_front_if(|(needed, ..)| *needed <= version)
         {
             self.keys.remove(&(key, offset));
-            self.first_of(key).into_iter().for_each(|next| self.review(next));
+            if let Some(next) = self.first_of(key) {
+                self.review(next);
+            }
         }
     }
 

@@ -127,7 +127,9 @@ impl<'a, S: Subject> World<'a, S> {
             return Err("handle has changed hard state".into());
         }
         let (records, outputs) = out.into_parts();
-        records.iter().for_each(|record| self.machine.apply(record));
+        for record in records.iter() {
+            self.machine.apply(record);
+        }
         self.log.extend(records);
         self.said.extend(outputs);
         self.subject.check(&self.machine)
@@ -146,7 +148,9 @@ pub(crate) fn replayed<S: Subject>(
     log: &[<S::Machine as Machine>::Record],
 ) -> S::Machine {
     let mut machine = subject.fresh();
-    log.iter().for_each(|record| machine.apply(record));
+    for record in log.iter() {
+        machine.apply(record);
+    }
     machine
 }
 

@@ -59,7 +59,9 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     draft.remove(&Slot::Mode(scope.as_str().into()));
     if is_recursive {
         let inner = call.catalog.scopes_with_mode().filter(|it| subject::split(it).0 == scope);
-        inner.for_each(|subject| draft.remove(&Slot::Mode(subject.into())));
+        for subject in inner {
+            draft.remove(&Slot::Mode(subject.into()));
+        }
     }
     call.commit_regardless_of_size(draft)?;
     reply::json(&json!({"mode": old.map(Mode::name)}))

@@ -84,7 +84,9 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     }
     let mut draft = call.draft();
     if is_permanent {
-        versions.iter().for_each(|it| draft.remove(&Slot::Version(it.place.clone())));
+        for version in versions.iter() {
+            draft.remove(&Slot::Version(version.place.clone()));
+        }
         remove_remains(&mut draft, &subject);
     } else {
         draft.delete_subject(&subject);

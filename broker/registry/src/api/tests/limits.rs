@@ -23,9 +23,13 @@ fn a_remembered_comparison_still_pays_for_its_source_in_each_answer() {
     let references = [reference];
     let line = "POST /compatibility/subjects/a/versions";
     let body = json!({"schema": "\"long\""});
-    (1..=200).for_each(|version| write_version(&mut registry, "a", version, &references));
+    for version in 1..=200 {
+        write_version(&mut registry, "a", version, &references);
+    }
     assert_eq!(registry.code(line, &body), 0);
-    (201..=300).for_each(|version| write_version(&mut registry, "a", version, &references));
+    for version in 201..=300 {
+        write_version(&mut registry, "a", version, &references);
+    }
     assert_eq!(registry.code(line, &body), 42209);
 }
 
@@ -74,7 +78,9 @@ fn a_request_that_parses_or_visits_much_is_large() {
     let mut registry = Registry::default();
     let cost =
         |registry: &Registry, line: &str| request(line, &Value::Null).cost(&registry.catalog);
-    (1..=300).for_each(|version| write_version(&mut registry, "a", version, &[]));
+    for version in 1..=300 {
+        write_version(&mut registry, "a", version, &[]);
+    }
     registry.call("PUT /config/alias", &json!({"alias": "a"}));
     let cases = [
         ("GET /schemas/ids/1", Cost::Large),

@@ -69,7 +69,9 @@ impl Registry {
                 checks.set_frozen(true);
                 let answer = request.answer(&self.context(), &mut checks);
                 let Answer { reply, entries } = answer.expect("the checks are remembered");
-                entries.into_iter().for_each(|entry| self.append(entry));
+                for entry in entries {
+                    self.append(entry);
+                }
                 reply
             }
             Err(reply) => reply,
@@ -114,7 +116,9 @@ impl Registry {
         let last: BTreeMap<_, _> = self.log.iter().map(|(at, it)| (it.key.clone(), *at)).collect();
         self.log.retain(|(offset, entry)| last[&entry.key] == *offset && entry.value.is_some());
         self.catalog = Catalog::default();
-        self.log.iter().for_each(|(offset, entry)| self.catalog.apply(*offset, entry));
+        for (offset, entry) in self.log.iter() {
+            self.catalog.apply(*offset, entry);
+        }
     }
 
     fn all_schemas(&mut self) -> Value {

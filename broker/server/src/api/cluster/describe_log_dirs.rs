@@ -120,7 +120,9 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
     } else {
         Some(Traffic::default())
     };
-    traffic.into_iter().for_each(|traffic| traffic.put(&mut fields));
+    if let Some(traffic) = traffic {
+        traffic.put(&mut fields);
+    }
     let described = DescribeLogDirsPartition::default()
         .with_partition_index(hosted.id.partition.get())
         .with_partition_size(to_i64(log.size_bytes()));

@@ -80,9 +80,9 @@ impl Api for StreamsGroupHeartbeatRequest {
                     response.status.iter_mut().flatten().find(|it| {
                         it.status_code == engine::group::streams::MISSING_INTERNAL_TOPICS
                     });
-                status.into_iter().for_each(|it| {
-                    it.status_detail = wire(&format!("{}. {failure}", it.status_detail))
-                });
+                if let Some(status) = status {
+                    status.status_detail = wire(&format!("{}. {failure}", status.status_detail));
+                }
             }
             StreamsGroupHeartbeatResponse {
                 heartbeat_interval_ms: millis(if should_hurry {

@@ -21,7 +21,9 @@ impl Api for DescribeUserScramCredentialsRequest {
     needs!(Describe on Cluster);
 
     fn deduplicate(&mut self) {
-        self.users.iter_mut().for_each(|users| keep_first(users, |user| user.name.clone()));
+        for users in self.users.iter_mut() {
+            keep_first(users, |user| user.name.clone());
+        }
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeUserScramCredentialsResponse> {

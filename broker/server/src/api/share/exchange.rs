@@ -210,6 +210,8 @@ pub(super) fn by_topic<P, T>(
     topic: impl Fn(uuid::Uuid, Vec<P>) -> T,
 ) -> Vec<T> {
     let mut topics = BTreeMap::<TopicId, Vec<P>>::new();
-    results.into_iter().for_each(|((id, _), result)| topics.entry(id).or_default().push(result));
+    for ((id, _), result) in results {
+        topics.entry(id).or_default().push(result);
+    }
     topics.into_iter().map(|(id, partitions)| topic(id.0, partitions)).collect()
 }

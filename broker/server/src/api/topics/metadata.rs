@@ -48,9 +48,9 @@ impl Api for MetadataRequest {
     errors!(topics.error_code, topics.partitions.error_code);
 
     fn deduplicate(&mut self) {
-        self.topics
-            .iter_mut()
-            .for_each(|topics| keep_first(topics, |topic| (topic.name.clone(), topic.topic_id)));
+        for topics in self.topics.iter_mut() {
+            keep_first(topics, |topic| (topic.name.clone(), topic.topic_id));
+        }
     }
 
     fn refuse_items(self, rejection: &Rejection, response: &mut MetadataResponse) {

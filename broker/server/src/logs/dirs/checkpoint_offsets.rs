@@ -66,7 +66,9 @@ impl CheckpointOffsets {
     pub(super) fn keep_only(&mut self, kept: &BTreeSet<TopicPartition>) {
         let listed = self.offsets.iter().flat_map(|offsets| offsets.keys());
         let others: Vec<_> = listed.filter(|id| !kept.contains(*id)).cloned().collect();
-        others.iter().for_each(|id| self.forget(id));
+        for id in others.iter() {
+            self.forget(id);
+        }
     }
 
     /// Records the offsets of a log that leaves the trash.

@@ -27,7 +27,9 @@ impl LogDirs {
     ) -> Result<(), LogsError> {
         let stored = self.stores().map(LogDir::generations).collect::<io::Result<Vec<_>>>()?;
         let mut known = Generations::default();
-        stored.iter().for_each(|stored| known.merge(stored));
+        for stored in stored.iter() {
+            known.merge(stored);
+        }
         let freshness =
             |(dir, own): (&LogDir, &Generations)| match dir.freshness(process.registered)? {
                 _ if own.of(dir) < known.of(dir) => Ok(Freshness::Outdated),
@@ -93,7 +95,9 @@ impl LogDirs {
 
     /// Like [`Self::outdate_copies`], for some of the dirs.
     pub(crate) fn outdate_copies_of(&self, dirs: impl Iterator<Item = LogDirId> + Clone) {
-        dirs.clone().chain(dirs).for_each(|log_dir| self.next_generation(log_dir));
+        for log_dir in dirs.clone().chain(dirs) {
+            self.next_generation(log_dir);
+        }
     }
 
     /// Returns whether at least one dir is current and none was restored, so that the checkpoints can be trusted.

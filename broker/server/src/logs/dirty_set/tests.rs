@@ -43,7 +43,9 @@ fn many_changes_cause_one_visit_and_a_look_causes_none() {
     fixture.hosted.lock().expect("the lock").offsets();
     fixture.hosted.lock().expect("the lock").unnoticed().settle();
     assert!(!fixture.is_due(i64::MAX));
-    (0..3).for_each(|_| fixture.change());
+    for _ in 0..3 {
+        fixture.change();
+    }
     assert_eq!([fixture.is_due(0), fixture.is_due(0)], [true, false]);
 }
 

@@ -95,7 +95,9 @@ mod tests {
             });
             (resolved.get(), expendable.topics.len())
         };
-        (0..1000).for_each(|topic| set_budget(&mut image, topic, Some("1")));
+        for topic in 0..1000 {
+            set_budget(&mut image, topic, Some("1"));
+        }
         assert_eq!(follow(&image), (1000, 1000));
         set_budget(&mut image, 1000, Some("1"));
         assert_eq!(follow(&image), (1, 1001));

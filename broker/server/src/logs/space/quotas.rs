@@ -157,7 +157,9 @@ impl StorageLedger {
                 usage.logs += 1;
                 usage.needed += new.needed_bytes;
                 usage.preallocated += new.preallocated_bytes;
-                usage.preallocating.extend((new.preallocated_bytes > 0).then(|| id.clone()));
+                if new.preallocated_bytes > 0 {
+                    usage.preallocating.insert(id.clone());
+                }
                 if new.has_deleted_records {
                     usage.trimmed.insert(id.clone());
                 }

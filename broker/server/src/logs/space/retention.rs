@@ -72,7 +72,9 @@ pub(in crate::logs) async fn manage_space(
 impl Partitions {
     /// Releases preallocated space, because other logs need it when a disk runs low.
     pub(super) fn give_back_space(&self, log_dir: LogDirId) {
-        self.registry.partitions_in(log_dir).iter().for_each(|it| release_preallocated(it));
+        for it in self.registry.partitions_in(log_dir).iter() {
+            release_preallocated(it);
+        }
     }
 
     /// Deletes the old segments of a log dir. Their files stay until [`Self::remove_files`].

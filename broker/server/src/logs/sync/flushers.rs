@@ -196,7 +196,9 @@ impl Flusher {
         let journal = self.journal();
         workers.run_inline(|| journal.grow_ahead(&self.dir().store)).await?;
         for logs in journal.begin_checkpoint(elapsed).chunks(WRITTEN_TOGETHER) {
-            logs.iter().for_each(|log| log.start_writeback());
+            for log in logs.iter() {
+                log.start_writeback();
+            }
             for log in logs {
                 match log.owner.upgrade().filter(|hosted| hosted.log_dir() == self.log_dir) {
                     Some(hosted) if self.flush(&hosted).await => {}

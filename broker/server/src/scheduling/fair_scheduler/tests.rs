@@ -33,8 +33,12 @@ impl Fixture {
         let mut fixture =
             Self(users.iter().map(|user| (queue(&scheduler, user), Arc::default())).collect());
         // Each is polled once before it has something to do, like a real task.
-        (0..users.len()).for_each(|number| assert!(!fixture.turn(number, false)));
-        fixture.0.iter().for_each(|(queue, _)| queue.begin());
+        for number in 0..users.len() {
+            assert!(!fixture.turn(number, false));
+        }
+        for (queue, _) in fixture.0.iter() {
+            queue.begin();
+        }
         fixture
     }
 
@@ -117,7 +121,9 @@ fn turns_take_no_lock_below_the_share_or_after_a_rush() {
     let mut fixture = Fixture::with_share(3, 2, &["ada"; 4]);
     assert!((0..4).all(|number| fixture.turn(number, false)));
     let before = platform::shared_locks_taken();
-    fixture.0[..2].iter().for_each(|(queue, _)| queue.begin());
+    for (queue, _) in fixture.0[..2].iter() {
+        queue.begin();
+    }
     assert!(fixture.turn(0, true) && fixture.turn(1, false) && fixture.turn(0, false));
     assert_eq!(platform::shared_locks_taken(), before);
 }

@@ -107,6 +107,8 @@ fn print_section(
     files.reverse();
     for (file, found) in hash_map_order(files, |(file, _)| file.clone()) {
         output.error(format!("{heading}{file}"));
-        found.iter().for_each(|(one, other)| output.error(line(*one, *other)));
+        for (one, other) in found.iter() {
+            output.error(line(*one, *other));
+        }
     }
 }

@@ -77,7 +77,9 @@ fn info(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaException> {
     let list = |output: &mut Output, one: &str, many: &str, lines: &[String]| {
         if !lines.is_empty() {
             output.line(if lines.len() == 1 { one } else { many });
-            lines.iter().for_each(|line| output.line(format!("  {line}")));
+            for line in lines.iter() {
+                output.line(format!("  {line}"));
+            }
             output.line("");
         }
     };
@@ -126,13 +128,17 @@ fn format(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
 fn version_mapping(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let name = parsed.text(&options::MAPPED_VERSION);
     let lines = releases::mapping(name.as_deref().unwrap_or(LATEST))?;
-    lines.iter().for_each(|line| output.line(line));
+    for line in lines.iter() {
+        output.line(line);
+    }
     Ok(())
 }
 
 fn dependencies(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     for text in parsed.texts(&options::FEATURES) {
-        releases::dependencies(&text)?.iter().for_each(|line| output.line(line));
+        for line in releases::dependencies(&text)?.iter() {
+            output.line(line);
+        }
     }
     Ok(())
 }

@@ -33,7 +33,9 @@ impl ResourceArgs {
         let mut all = of(ResourceType::Topic, &self.topic);
         all.extend(of(ResourceType::Group, &self.group));
         all.extend(of(ResourceType::TransactionalId, &self.transactional_id));
-        all.extend(self.cluster.then(|| (ResourceType::Cluster, CLUSTER_NAME.to_owned())));
+        if self.cluster {
+            all.push((ResourceType::Cluster, CLUSTER_NAME.to_owned()));
+        }
         all
     }
 

@@ -60,8 +60,12 @@ pub(super) async fn listing(
     let mut leads: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut replicas: BTreeMap<NodeId, usize> = BTreeMap::new();
     for partition in view.topics.values().flat_map(|topic| &topic.partitions) {
-        partition.leader.into_iter().for_each(|id| *leads.entry(id).or_default() += 1);
-        partition.replicas.iter().for_each(|id| *replicas.entry(*id).or_default() += 1);
+        if let Some(id) = partition.leader {
+            *leads.entry(id).or_default() += 1;
+        }
+        for id in partition.replicas.iter() {
+            *replicas.entry(*id).or_default() += 1;
+        }
     }
     let mut listing = Listing::new(COLUMNS);
     for broker in &cluster.brokers {

@@ -101,7 +101,9 @@ impl<'a> Plan<'a> {
     pub(super) fn duration(&self, rate: u64) -> String {
         let mut incoming = BTreeMap::<NodeId, u64>::new();
         for one in self.planner.moves() {
-            one.added().for_each(|id| *incoming.entry(id).or_default() += one.partition.bytes);
+            for id in one.added() {
+                *incoming.entry(id).or_default() += one.partition.bytes;
+            }
         }
         let local = self.disks.values().map(|moves| moves.iter().map(|one| one.bytes).sum::<u64>());
         let seconds = incoming.into_values().chain(local).max().unwrap_or(0).div_ceil(rate.max(1));

@@ -52,7 +52,9 @@ impl List {
         subjects.retain(|subject| self.pattern.as_ref().is_none_or(|it| it.is_match(subject)));
         if self.output.is_names() {
             let mut listing = Listing::new(NAMES);
-            subjects.into_iter().for_each(|subject| listing.row([subject.into()]));
+            for subject in subjects {
+                listing.row([subject.into()]);
+            }
             return Ok(self.output.print(out, &listing)?);
         }
         let reads = stream::iter(&subjects).map(|subject| self.rows(&endpoint, subject));
@@ -63,7 +65,9 @@ impl List {
             let unread = |error| Failure::from(error).so(format!("cannot read \"{subject}\""));
             // A subject may have been deleted in the meantime.
             let rows = outcome.note(found(rows).map_err(unread)).flatten();
-            rows.into_iter().flatten().for_each(|row| listing.row(row));
+            for row in rows.into_iter().flatten() {
+                listing.row(row);
+            }
         }
         self.output.print(out, &listing)?;
         outcome.done()

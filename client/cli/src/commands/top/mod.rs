@@ -80,7 +80,9 @@ impl Top {
             admin.ask_all(&DescribeBacklogs::default(), "describe the lag of groups").await?,
         );
         let mut by_group = BTreeMap::<&str, Vec<&Backlog>>::new();
-        backlogs.iter().for_each(|(_, it)| by_group.entry(&it.group).or_default().push(it));
+        for (_, it) in backlogs.iter() {
+            by_group.entry(&it.group).or_default().push(it);
+        }
         let mut worst: Vec<_> = by_group.into_values().filter_map(Backlog::worst).collect();
         worst.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
 

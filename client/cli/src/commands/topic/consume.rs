@@ -304,7 +304,9 @@ impl Consume {
                 }
                 (relative, None, Some(first), Some(end)) => {
                     let offset = relative.offset(first, end);
-                    offset.into_iter().for_each(|offset| consumer.seek(of, offset));
+                    if let Some(offset) = offset {
+                        consumer.seek(of, offset);
+                    }
                 }
                 (OffsetArg::End, ..) => consumer.seek_to(of, OffsetAt::End),
                 // The start and end offsets were not fetched because they are not needed, or the partition has no leader yet.

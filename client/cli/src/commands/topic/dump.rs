@@ -120,7 +120,9 @@ impl Dump {
         (options.group, options.reset, options.isolation) = (None, None, Isolation::ReadCommitted);
         let mut consumer = Consumer::new(admin.cluster().clone(), options);
         consumer.assign(starts.keys().cloned());
-        starts.iter().for_each(|(of, start)| consumer.seek(of, *start));
+        for (of, start) in starts.iter() {
+            consumer.seek(of, *start);
+        }
         let left = |consumer: &Consumer| -> i64 {
             ends.iter()
                 .map(|(of, end)| {

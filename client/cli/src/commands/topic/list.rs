@@ -87,7 +87,9 @@ impl List {
         let mut outcome = Outcome::default();
         let sizes = if self.sizes { Some(facts::sizes(&admin, &mut outcome).await?) } else { None };
         let mut listing = Listing::new(if self.sizes { WITH_SIZES } else { COLUMNS });
-        topics.iter().for_each(|topic| listing.row(row(topic, sizes.as_ref())));
+        for topic in topics.iter() {
+            listing.row(row(topic, sizes.as_ref()));
+        }
         self.output.print(out, &listing)?;
         outcome.done()
     }

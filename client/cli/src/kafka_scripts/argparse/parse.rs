@@ -300,7 +300,9 @@ impl State<'_> {
         };
         if !suggestions.is_empty() {
             text.push_str("\nDid you mean:\n");
-            suggestions.iter().for_each(|suggestions| text.push_str(&format!("\t{suggestions}\n")));
+            for suggestions in suggestions.iter() {
+                text.push_str(&format!("\t{suggestions}\n"));
+            }
         }
         text
     }

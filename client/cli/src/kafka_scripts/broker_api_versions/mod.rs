@@ -63,7 +63,9 @@ async fn broker_api_versions(args: &[String], output: &mut Output) -> Result<(),
         }
     })?;
     let Ok(lines) = of_each(&client).await else { return Err(unreachable_error(&client).into()) };
-    lines.iter().for_each(|line| output.line(line));
+    for line in lines.iter() {
+        output.line(line);
+    }
     Ok(())
 }
 

@@ -42,10 +42,9 @@ pub(super) async fn describe(
             (name, true) => format!("All configs for {} {name} are:", singular(head)),
             (name, false) => format!("Dynamic configs for {} {name} are:", singular(head)),
         });
-        entries(head, &name, all, client, output)
-            .await?
-            .iter()
-            .for_each(|entry| output.line(line(entry)));
+        for entry in entries(head, &name, all, client, output).await?.iter() {
+            output.line(line(entry));
+        }
     }
     Ok(())
 }

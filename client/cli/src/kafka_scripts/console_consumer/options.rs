@@ -197,7 +197,9 @@ pub(super) fn given_properties(
     given.extend(parsed.texts(CONSUMER_PROPERTY));
     let given = key_values(&given);
     let group = group(parsed, &config, &given, old_config)?;
-    given.into_iter().for_each(|(key, value)| config.set(&key, value));
+    for (key, value) in given {
+        config.set(&key, value);
+    }
     config.set("bootstrap.servers", parsed.value(BOOTSTRAP_SERVER)?.unwrap_or_default());
     Ok((config, group))
 }

@@ -172,7 +172,9 @@ mod tests {
     fn reader(properties: &[(&str, &str)]) -> LineReader {
         let mut all = Properties::default();
         all.set("topic", "t");
-        properties.iter().for_each(|(key, value)| all.set(key, *value));
+        for (key, value) in properties.iter() {
+            all.set(key, *value);
+        }
         LineReader::new(&all).expect("valid properties")
     }
 

@@ -25,9 +25,13 @@ impl Call<'_> {
                 self.print_offsets(group, rows, output);
             }
         } else if self.parsed.has(MEMBERS) {
-            groups.iter().for_each(|group| self.print_members(group, output));
+            for group in groups.iter() {
+                self.print_members(group, output);
+            }
         } else {
-            groups.iter().for_each(|group| self.print_state(group, output));
+            for group in groups.iter() {
+                self.print_state(group, output);
+            }
         }
         Ok(())
     }
@@ -70,7 +74,9 @@ impl Call<'_> {
             .position(|(heading, _)| verbose_only.contains(heading) && !self.parsed.has(VERBOSE))
         {
             layout.remove(at);
-            rows.iter_mut().for_each(|row| drop(row.remove(at)));
+            for row in rows.iter_mut() {
+                drop(row.remove(at));
+            }
         }
         lines(&layout, &rows)
     }

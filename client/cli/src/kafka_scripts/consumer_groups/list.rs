@@ -26,7 +26,9 @@ impl Call<'_> {
         if self.parsed.count(&[TYPE, STATE]) == 0 {
             let groups = self.consumer_groups(output).await;
             let groups = groups.map_err(|exception| exception.in_execution().in_runtime())?;
-            groups.iter().for_each(|group| output.line(&group.group));
+            for group in groups.iter() {
+                output.line(&group.group);
+            }
             return Ok(());
         }
         let types = choice(self.parsed.value(TYPE)?, TYPES, "types")?;

@@ -27,7 +27,9 @@ impl Call<'_> {
         let table = Table::of(group, self.parsed.has(VERBOSE));
         output.text("\n");
         output.line(table.heading());
-        group.members.iter().for_each(|member| output.line(table.row(group, member)));
+        for member in group.members.iter() {
+            output.line(table.row(group, member));
+        }
     }
 }
 
@@ -54,7 +56,9 @@ impl Table {
 
     fn heading(&self) -> String {
         let mut names = vec!["GROUP", "CONSUMER-ID"];
-        names.extend(self.instances.then_some("GROUP-INSTANCE-ID"));
+        if self.instances {
+            names.push("GROUP-INSTANCE-ID");
+        }
         names.extend(["HOST", "CLIENT-ID", "#PARTITIONS"]);
         if self.verbose {
             names.extend([

@@ -76,7 +76,9 @@ fn held(view: &ClusterView) -> Replicas {
 /// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have a rack.
 fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaException> {
     if !matter {
-        view.brokers.values_mut().for_each(|broker| broker.rack = None);
+        for broker in view.brokers.values_mut() {
+            broker.rack = None;
+        }
     }
     let without = view.brokers.values().filter(|broker| broker.rack.is_none()).count();
     if without == 0 || without == view.brokers.len() {

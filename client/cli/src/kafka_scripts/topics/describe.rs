@@ -44,7 +44,9 @@ pub(super) async fn describe(
         }
         if !parsed.has(WITH_OVERRIDES) {
             let shown = topic.partitions.iter().filter(|partition| printer.shows(partition));
-            shown.for_each(|partition| output.line(printer.partition_line(partition)));
+            for partition in shown {
+                output.line(printer.partition_line(partition));
+            }
         }
     }
     Ok(())

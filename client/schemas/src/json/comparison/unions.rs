@@ -17,10 +17,14 @@ impl<'a> Check<'_, 'a> {
         // It asks for all verdicts at once. Otherwise, each failure would repeat this check.
         let mut is_found = false;
         if readers.len() == 1 || reader.combinator() != Some(Combinator::All) {
-            readers.iter().for_each(|branch| is_found |= self.reads(branch.part, writer));
+            for branch in readers.iter() {
+                is_found |= self.reads(branch.part, writer);
+            }
         }
         if writers.len() == 1 || writer.combinator() == Some(Combinator::All) {
-            writers.iter().for_each(|branch| is_found |= self.reads(reader, branch.part));
+            for branch in writers.iter() {
+                is_found |= self.reads(reader, branch.part);
+            }
         }
         is_found
     }

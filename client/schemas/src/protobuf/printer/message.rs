@@ -67,7 +67,9 @@ impl Printer<'_> {
         self.extensions(scope, extensions, &mut nested);
         self.text.section(nested.remaining() + proto.enum_type.len());
         self.remaining_messages(nested);
-        message.child_enums().for_each(|it| self.enumeration(&it));
+        for enumeration in message.child_enums() {
+            self.enumeration(&enumeration);
+        }
     }
 
     fn free_fields(&mut self, message: &MessageDescriptor, nested: &mut Nested) {
@@ -155,7 +157,9 @@ impl Printer<'_> {
 
     /// Prints all messages that are left.
     pub(super) fn remaining_messages(&mut self, nested: Nested) {
-        nested.declared.into_iter().for_each(|(_, message)| self.message(&message));
+        for (_, message) in nested.declared {
+            self.message(&message);
+        }
     }
 }
 

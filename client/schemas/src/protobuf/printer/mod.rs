@@ -83,11 +83,15 @@ impl Printer<'_> {
         let mut nested = Nested::new(file.messages(), &extensions);
         self.text.section(nested.remaining() + file.enums().len());
         self.messages_in_turn(&mut nested);
-        file.enums().for_each(|it| self.enumeration(&it));
+        for enumeration in file.enums() {
+            self.enumeration(&enumeration);
+        }
         self.extensions(file.package_name(), extensions, &mut nested);
         self.remaining_messages(nested);
         self.text.section(file.services().len());
-        file.services().for_each(|it| self.service(&it));
+        for service in file.services() {
+            self.service(&service);
+        }
     }
 
     fn enumeration(&mut self, definition: &EnumDescriptor) {
@@ -147,7 +151,9 @@ impl Printer<'_> {
         self.text.open(&format!("service {} {{", service.name()));
         self.option_section(service.full_name(), &service.options());
         self.text.section(service.methods().len());
-        service.methods().for_each(|method| self.method(service.full_name(), &method));
+        for method in service.methods() {
+            self.method(service.full_name(), &method);
+        }
         self.text.end_definition();
     }
 

@@ -153,7 +153,9 @@ impl Run {
         let side = self.coordinator();
         let producer = self.site(side).producer(Some("payments"), false);
         if Box::pin(producer.init_transactions()).await.is_ok() {
-            self.ledger.instances.iter_mut().for_each(|earlier| earlier.is_fenced = true);
+            for earlier in self.ledger.instances.iter_mut() {
+                earlier.is_fenced = true;
+            }
             self.ledger.instances.push(Instance { side, producer, is_fenced: false });
         }
     }

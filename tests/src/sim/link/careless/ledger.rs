@@ -91,8 +91,12 @@ impl Ledger {
     pub(super) fn retire(&mut self, side: Side) {
         self.records.retain(|_, entry| entry.home != side);
         self.offsets.retain(|_, (home, _)| *home != side);
-        self.records.values_mut().for_each(|entry| entry.home = Side::Source);
-        self.offsets.values_mut().for_each(|(home, _)| *home = Side::Source);
+        for entry in self.records.values_mut() {
+            entry.home = Side::Source;
+        }
+        for (home, _) in self.offsets.values_mut() {
+            *home = Side::Source;
+        }
         self.instances.clear();
         self.granted_here.clear();
     }

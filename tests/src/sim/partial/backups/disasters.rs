@@ -139,7 +139,9 @@ async fn copy_disks(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let world = scene.stage.world.clone();
     world.bucket.heal();
     for (from, to) in world.disks.iter().zip(&second.world.disks) {
-        world.shape.dirs().for_each(|dir| to.restore(&dir, from.copy(&dir).as_ref()));
+        for dir in world.shape.dirs() {
+            to.restore(&dir, from.copy(&dir).as_ref());
+        }
     }
     let ledger = scene.sites[0].ledger.lock().clone();
     scene.stage.start_stopped().await?;

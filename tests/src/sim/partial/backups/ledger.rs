@@ -122,7 +122,9 @@ impl Contents {
 impl Log {
     pub(super) fn to_table(&self) -> Table {
         let mut table = Table::new();
-        self.records.values().for_each(|entry| entry.apply_to(&mut table));
+        for entry in self.records.values() {
+            entry.apply_to(&mut table);
+        }
         table
     }
 }

@@ -67,7 +67,9 @@ pub(super) async fn foreign_file(stage: &mut Stage, ledger: &mut Ledger) -> Resu
     ensure!(deleted.iter().all(|id| image.trash().is_purged(*id)), "the trash does not yield");
     ensure!(!may_purge || is_reported(stage, "topic deleted early"), "a purge is not reported");
     let Some(id) = ledger.in_trash.pop() else { return Ok(()) };
-    stage.world.disks.iter().for_each(|disk| disk.set_capacity(None));
+    for disk in stage.world.disks.iter() {
+        disk.set_capacity(None);
+    }
     stage.admin().undelete_topic(id, "deleted").await?;
     let of = stage.acknowledged.keys().next().cloned().expect("it had records");
     stage.read(&of).await.map(drop)

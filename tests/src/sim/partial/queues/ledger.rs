@@ -162,7 +162,9 @@ impl Ledger {
     /// Notes a verdict that is being sent.
     pub(super) fn decide(&mut self, number: usize, acknowledge_type: AcknowledgeType) {
         let entry = &mut self.entries[number];
-        entry.hold.iter_mut().for_each(|hold| hold.state = Work::Decided);
+        for hold in entry.hold.iter_mut() {
+            hold.state = Work::Decided;
+        }
         match acknowledge_type {
             AcknowledgeType::Accept => entry.is_accepted = true,
             AcknowledgeType::Reject => entry.given_up = Some(soon()),
@@ -194,7 +196,9 @@ impl Ledger {
     pub(super) fn end(&mut self, worker: u32, is_fetching: bool, kind: &'static str) {
         let now = Instant::now();
         self.idle.remove(&worker);
-        self.lost_fetches.extend(is_fetching.then_some(now));
+        if is_fetching {
+            self.lost_fetches.push(now);
+        }
         for number in 0..self.entries.len() {
             let entry = &mut self.entries[number];
             let Some(hold) = entry.hold.take_if(|hold| hold.worker == worker) else { continue };

@@ -90,8 +90,12 @@ impl Plan {
             ("share.redelivery.backoff.max.ms", self.backoff(2).as_millis().to_string()),
             ("errors.deadletterqueue.copy.record.enable", "true".to_owned()),
         ];
-        settings.extend(self.has_delays.then(|| ("share.delivery.time.header", DUE.to_owned())));
-        settings.extend(self.has_letters.then(|| (LETTERS_NAME, LETTERS.to_owned())));
+        if self.has_delays {
+            settings.push(("share.delivery.time.header", DUE.to_owned()));
+        }
+        if self.has_letters {
+            settings.push((LETTERS_NAME, LETTERS.to_owned()));
+        }
         let set = |(key, value): (&str, _)| (key.to_owned(), ConfigChange::Set(value));
         let changes: Vec<_> = settings.into_iter().map(set).collect();
         Ok(admin.alter_configs(&Resource::Group(GROUP.into()), &changes, false).await?)

@@ -157,7 +157,9 @@ impl Session {
         for topic in response.responses {
             for fetched in topic.partitions {
                 let place = Place { topic: topic.topic_id, index: fetched.partition_index };
-                answer.stored.extend((fetched.acknowledge_error_code == 0).then_some(place));
+                if fetched.acknowledge_error_code == 0 {
+                    answer.stored.push(place);
+                }
                 answer.leases.extend(self.leases(place, &fetched).expect("the jobs are intact"));
             }
         }

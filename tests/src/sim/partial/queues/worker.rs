@@ -165,9 +165,9 @@ impl<'a> Worker<'a> {
     ) -> bool {
         let asked_at = Instant::now();
         let asks = !wanted.is_empty();
-        acknowledge_types.iter().for_each(|(lease, acknowledge_type)| {
-            self.queue.ledger().decide(lease.job, *acknowledge_type)
-        });
+        for (lease, acknowledge_type) in acknowledge_types.iter() {
+            self.queue.ledger().decide(lease.job, *acknowledge_type);
+        }
         if asks {
             self.change(|desk| (desk.asked, desk.is_asking) = (Some(session.broker), true));
         }

@@ -70,7 +70,9 @@ async fn write_without_store(scene: &mut Scene<'_>) -> Result<()> {
 /// Audits the topics before a fault that may take records which readers have seen, but which were not acknowledged.
 fn announce_upheaval(scene: &mut Scene<'_>, kind: &'static str) -> Result<()> {
     scene.count(kind);
-    scene.audits.iter().for_each(|audit| audit.ledger.book().upheavals += 1);
+    for audit in scene.audits.iter() {
+        audit.ledger.book().upheavals += 1;
+    }
     scene.audit()
 }
 

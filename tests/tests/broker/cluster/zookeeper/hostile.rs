@@ -170,7 +170,9 @@ fn mutated(frame: &[u8], rng: &mut StdRng) -> Vec<u8> {
         3 => body.insert(at, rng.random()),
         4 => {
             let extreme = [i32::MIN, -1, 0, i32::MAX][rng.random_range(0..4_usize)];
-            body.iter_mut().skip(at).zip(extreme.to_be_bytes()).for_each(|(to, byte)| *to = byte);
+            for (to, byte) in body.iter_mut().skip(at).zip(extreme.to_be_bytes()) {
+                *to = byte;
+            }
         }
         5 => body[at] = b"/.0-9{}[]\""[rng.random_range(0..10_usize)],
         _ => {}

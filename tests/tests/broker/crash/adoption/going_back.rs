@@ -100,9 +100,13 @@ async fn a_release_leaves_no_index_that_a_power_cut_has_damaged() {
 fn a_node_that_was_released_alone_is_not_told_to_empty_its_disk() {
     let dir = TempDir::new().expect("a directory");
     let nodes = three_nodes(&dir);
-    nodes.iter().for_each(|node| adopt(node, &[]));
+    for node in nodes.iter() {
+        adopt(node, &[]);
+    }
     let mut brokers = start_all(&nodes);
-    brokers.iter_mut().for_each(|broker| _ = broker.stop().expect("a clean shutdown"));
+    for broker in brokers.iter_mut() {
+        _ = broker.stop().expect("a clean shutdown");
+    }
     release(&nodes[0], "4.4");
     adopt(&nodes[0], &["--yes"]);
     let _others = [1, 2].map(|at| {

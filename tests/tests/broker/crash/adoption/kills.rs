@@ -25,7 +25,9 @@ fn a_killed_adoption_is_complete_or_can_be_repeated() {
     let dir = TempDir::new().expect("a directory");
     let fresh = || {
         let [node, others @ ..] = three_nodes(&dir);
-        others.iter().for_each(|other| fs::remove_dir_all(other.dir()).expect("it is removed"));
+        for other in others.iter() {
+            fs::remove_dir_all(other.dir()).expect("it is removed");
+        }
         node
     };
     let node = fresh();
@@ -60,7 +62,9 @@ fn a_killed_adoption_is_complete_or_can_be_repeated() {
 fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {
     let dir = TempDir::new().expect("a directory");
     let nodes = three_nodes(&dir);
-    nodes.iter().for_each(|node| adopt(node, &[]));
+    for node in nodes.iter() {
+        adopt(node, &[]);
+    }
     for nth in 1.. {
         let launch = |node: &Properties| Sapwood::launch(node, killed_at("fsync,fdatasync", nth));
         let mut children: Vec<Child> =

@@ -129,7 +129,9 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
     let dir = TempDir::new().expect("a directory");
     let mut nodes = configure(dir.path(), roles);
     let kafka = KafkaRelease::install(release).expect("Kafka's jars");
-    nodes.iter_mut().for_each(|node| format_storage(&kafka, node, quorum));
+    for node in nodes.iter_mut() {
+        format_storage(&kafka, node, quorum);
+    }
     let mut running = start_kafka(&kafka, &nodes);
     run_round(0, &nodes, release);
     for node in &nodes {
@@ -140,7 +142,9 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
         child.stop(LIMIT).expect("Kafka stops");
     }
 
-    nodes.iter().for_each(|node| adopt(node, &[]));
+    for node in nodes.iter() {
+        adopt(node, &[]);
+    }
     let mut by_mistake = kafka.launch(&nodes[0]).expect("Java starts");
     by_mistake.wait(LIMIT).expect("Kafka exits");
     assert!(by_mistake.output().contains("owned-by-sapwood"), "{}", by_mistake.output_tail());
@@ -149,7 +153,9 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
     let later = release.max("3.6.2");
     let kafka = KafkaRelease::install(later).expect("Kafka's jars");
     for round in [1, 3] {
-        nodes.iter().for_each(|node| adopt(node, &["--yes"]));
+        for node in nodes.iter() {
+            adopt(node, &["--yes"]);
+        }
         let mut started = start_all(&nodes);
         run_round(round, &nodes, release);
         for node in &mut started {

@@ -108,7 +108,9 @@ fn files(dir: &Path) -> Vec<Vec<u8>> {
 fn three_adopted_nodes_keep_records_offsets_passwords_and_rights() {
     let dir = TempDir::new().expect("a directory");
     let nodes = three_nodes(&dir);
-    nodes.iter().for_each(|node| adopt(node, &[]));
+    for node in nodes.iter() {
+        adopt(node, &[]);
+    }
     let _brokers = start_all(&nodes);
     assert_keeps_everything(&nodes);
     for (node, id) in nodes.iter().zip(1..) {
@@ -149,7 +151,9 @@ fn a_majority_founds_the_cluster_if_the_disk_with_the_longest_log_is_lost() {
     let dir = TempDir::new().expect("a directory");
     let mut nodes = three_nodes(&dir);
     nodes.iter_mut().for_each(use_bootstrap_servers);
-    nodes[..2].iter().for_each(|node| adopt(node, &[]));
+    for node in nodes[..2].iter() {
+        adopt(node, &[]);
+    }
     fs::remove_dir_all(nodes[2].log_dir()).expect("the disk is lost");
     let _brokers = start_all(&nodes);
     assert_keeps_everything(&nodes);

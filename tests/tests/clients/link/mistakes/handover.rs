@@ -7,7 +7,9 @@ use super::Pair;
 fn a_stopped_copy_prevents_the_switch_and_its_deletion_moves_no_offset() {
     let pair = Pair::start();
     pair.source.run("topic create doomed -p 1");
-    ["a", "b", "c"].iter().for_each(|value| pair.source.write("orders", value));
+    for value in ["a", "b", "c"].iter() {
+        pair.source.write("orders", value);
+    }
     pair.source.commit("readers", "orders", 1);
     let pair = pair.link();
     pair.source.run("topic delete doomed -y");

@@ -159,12 +159,16 @@ impl Session {
         self.next_epoch = request.epoch.checked_add(1).unwrap_or(1);
         self.fetches += 1;
         let known = self.partitions.len();
-        request.wanted.into_iter().for_each(|(key, wanted)| self.want(key, wanted));
+        for (key, wanted) in request.wanted {
+            self.want(key, wanted);
+        }
         // A waiting fetch would miss the records of a slot that has no subscription yet.
         if self.partitions.len() > known || !request.forgotten.is_empty() {
             self.ready.wake();
         }
-        request.forgotten.iter().for_each(|key| self.forget(key));
+        for key in request.forgotten.iter() {
+            self.forget(key);
+        }
         Ok(request.may_keep
             && self.partitions.len() <= PARTITIONS_MAX
             && self.reservation.try_resize(bytes(&self.partitions)))
@@ -214,9 +218,13 @@ impl Session {
         mut read: impl FnMut(&Key, &PartitionRequest, Subscription<'_>) -> bool,
     ) -> PassId {
         let Changes { slots, wakes } = self.ready.take();
-        slots.into_iter().for_each(|slot| self.make_due(slot));
+        for slot in slots {
+            self.make_due(slot);
+        }
         if self.parameters.as_ref().is_some_and(|known| *known != parameters) {
-            (0..self.partitions.len()).for_each(|slot| self.make_due(slot));
+            for slot in 0..self.partitions.len() {
+                self.make_due(slot);
+            }
         }
         self.parameters = Some(parameters);
         self.passes += 1;

@@ -97,7 +97,9 @@ impl PendingAcks {
     /// Requests the syncs of all partitions together, so that they share one write to the journal.
     pub(in crate::api) fn request_syncs(&self, broker: &Broker) {
         let waiting = self.acks.iter().filter(|ack| ack.awaited.needs_sync);
-        waiting.for_each(|ack| broker.partitions.flush_queue.enqueue(&ack.hosted));
+        for ack in waiting {
+            broker.partitions.flush_queue.enqueue(&ack.hosted);
+        }
     }
 
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow

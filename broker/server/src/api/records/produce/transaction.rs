@@ -53,7 +53,9 @@ impl ProduceContext {
             }
             Err(other) => other,
         };
-        topics.iter_mut().for_each(|topic| topic.refuse_unverified(code));
+        for topic in topics.iter_mut() {
+            topic.refuse_unverified(code);
+        }
     }
 
     /// Checks that the transaction has not ended since the broker asked the coordinator to verify it.

@@ -305,7 +305,9 @@ impl Acquisition {
         }
         let is_new = !std::mem::replace(&mut queue_slot.is_queued, true);
         let turn = share.with(|state| {
-            state.window.iter_mut().for_each(|window| window.follow_log_start(offsets.start.get()));
+            for window in state.window.iter_mut() {
+                window.follow_log_start(offsets.start.get());
+            }
             let from = state.take_turn(&queue_slot.watch.notifier, is_new, is_last)?;
             ReadPosition::new(state, from, self.demand.records)
         });

@@ -146,7 +146,9 @@ fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option
         for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
             let place = (TopicId(topic.topic_id), index);
             let is_fetched = &mut partitions.entry(place).or_default().is_fetched;
-            added.extend((!std::mem::replace(is_fetched, true)).then_some(place));
+            if !std::mem::replace(is_fetched, true) {
+                added.push(place);
+            }
         }
     }
     for topic in &request.forgotten_topics_data {

@@ -154,7 +154,9 @@ pub(super) async fn select(
         let may_reduce = is_scattered || bytes.len() > whole_max;
         let is_sparse = may_reduce && 4 * count < batch.header().record_count.into();
         position = bytes.end;
-        selected.extend((count > 0).then(|| (batch, bytes, is_sparse.then_some(ranges))));
+        if count > 0 {
+            selected.push((batch, bytes, is_sparse.then_some(ranges)));
+        }
     }
     let bytes_of = |is_sparse: bool| -> usize {
         let alike = selected.iter().filter(|(.., sparse)| sparse.is_some() == is_sparse);

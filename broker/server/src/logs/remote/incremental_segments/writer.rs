@@ -113,7 +113,9 @@ impl Writer<'_> {
             let read = move |partitions: &Partitions| read_chunk(partitions, group, headroom);
             let Some(chunk) = in_turn(partitions, log_dir, read).await else { continue };
             content.add(chunk.slices, chunk.batches);
-            chunk.rest.into_iter().rev().for_each(|unsent| waiting.push_front(unsent));
+            for unsent in chunk.rest.into_iter().rev() {
+                waiting.push_front(unsent);
+            }
         }
         Some((content, reserved))
     }

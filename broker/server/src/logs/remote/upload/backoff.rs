@@ -69,7 +69,9 @@ mod tests {
         let backoff = Backoff::default();
         let mut now = Instant::now();
         let pauses = [(); 10].map(|()| {
-            (0..16).for_each(|_| backoff.fail(now, 0));
+            for _ in 0..16 {
+                backoff.fail(now, 0);
+            }
             let began = std::mem::replace(&mut now, backoff.end().expect("it has failed"));
             (now - began).as_millis()
         });

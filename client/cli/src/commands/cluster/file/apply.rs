@@ -60,10 +60,9 @@ impl Apply {
             if let Step::DeleteTopics(topics) = step {
                 let described =
                     delete::losses(&admin, &topics[..topics.len().min(DESCRIBED_MAX)]).await;
-                described
-                    .into_iter()
-                    .flatten()
-                    .for_each(|loss| note(format!("this deletes {loss}")));
+                for loss in described.into_iter().flatten() {
+                    note(format!("this deletes {loss}"));
+                }
             }
         }
         let remote = match step::remote_losses(&steps).count() {
