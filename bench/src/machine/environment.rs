@@ -97,7 +97,10 @@ impl Environment {
                 non_default_configs(&admin, Resource::Topic(topic.to_string())).await;
         }
         if let Some(broker) = brokers.processes().first() {
-            let each = brokers.processes().iter().map(|it| format!("{} ({})", it.name, it.pid));
+            let each = brokers
+                .processes()
+                .iter()
+                .map(|process| format!("{} ({})", process.name, process.pid));
             self.broker_process = Some(Vec::from_iter(each).join(", "));
             self.broker_file_system =
                 log_dir_file_system(broker, self.broker_config.get("log.dirs"));

@@ -142,24 +142,25 @@ impl Screen<'_> {
         let mut notes = Vec::new();
         for assessment in self.assessments {
             for note in &assessment.notes {
-                let note = if self.assessments.iter().all(|it| it.notes.contains(note)) {
-                    note.clone()
-                } else {
-                    format!("{}: {note}", assessment.cluster)
-                };
+                let note =
+                    if self.assessments.iter().all(|assessment| assessment.notes.contains(note)) {
+                        note.clone()
+                    } else {
+                        format!("{}: {note}", assessment.cluster)
+                    };
                 if !notes.contains(&note) {
                     notes.push(note);
                 }
             }
         }
         let text = String::from_iter(
-            notes.iter().map(|it| wrap(&format!("! {it}"), self.width, 2) + "\n"),
+            notes.iter().map(|note| wrap(&format!("! {note}"), self.width, 2) + "\n"),
         );
         text.lines().map(|line| paint(Tone::Warning, line)).collect()
     }
 
     fn halves(&self) -> impl Iterator<Item = &AtHalf> {
-        self.assessments.iter().filter_map(|it| it.at_half.as_ref())
+        self.assessments.iter().filter_map(|assessment| assessment.at_half.as_ref())
     }
 
     fn row_at_half(&self, label: &str, cell: impl Fn(&AtHalf) -> String) -> Vec<String> {

@@ -34,7 +34,8 @@ pub(crate) fn print_summary(
     writeln!(out)?;
     writeln!(out, "client  {}", used(total.client, moved))?;
     if let (Some(usage), [first, others @ ..]) = (total.broker, brokers.processes()) {
-        let pids = Vec::from_iter(brokers.processes().iter().map(|it| it.pid.to_string()));
+        let pids =
+            Vec::from_iter(brokers.processes().iter().map(|process| process.pid.to_string()));
         let noun = if others.is_empty() { "process" } else { "processes" };
         let pids = pids.join(", ");
         let name = &first.name;

@@ -53,7 +53,7 @@ impl Position {
 impl GroupLag {
     /// Returns the lag, summed over the partitions in which it is known.
     pub(crate) fn lag(&self) -> i64 {
-        let uncommitted = self.backlogs.iter().map(|it| it.uncommitted_lag);
+        let uncommitted = self.backlogs.iter().map(|backlog| backlog.uncommitted_lag);
         self.positions.iter().filter_map(Position::lag).chain(uncommitted).sum()
     }
 
@@ -163,7 +163,7 @@ async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
     topics.dedup();
     inquiry.get(inquiry.cluster().refresh(TopicSelection::Topics(topics))).await;
     let partitions = Vec::from_iter(partitions);
-    let names = groups.iter().map(|it| it.description.group.clone()).collect();
+    let names = groups.iter().map(|group| group.description.group.clone()).collect();
     let request = DescribeBacklogs { groups: names };
     let (extents, backlogs) = join(
         inquiry.extents(&partitions, Isolation::ReadUncommitted),

@@ -61,8 +61,8 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 /// members. Experiments with a problem may be many, so they come after the groups at work.
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
-        backlogs.iter().any(|it| it.is_troubled() && (members > 0 || !it.is_brief)),
-        members > 0 || backlogs.iter().any(|it| it.pace() == LagTrend::Reading),
+        backlogs.iter().any(|backlog| backlog.is_troubled() && (members > 0 || !backlog.is_brief)),
+        members > 0 || backlogs.iter().any(|backlog| backlog.pace() == LagTrend::Reading),
         backlogs.iter().any(Backlog::is_troubled),
     ]
 }
@@ -118,10 +118,10 @@ fn offsets(group: &Group, positions: &[Position], has_partitions: bool, page: &m
         }
     }
     if has_offsets {
-        let committed: f64 = positions.iter().map(|it| it.committed.get() as f64).sum();
+        let committed: f64 = positions.iter().map(|position| position.committed.get() as f64).sum();
         page.sample(&GROUP_OFFSET_SUM, &[id, topic], committed);
     }
-    if let Some(lag) = positions.iter().map(|it| it.lag).sum::<Option<i64>>() {
+    if let Some(lag) = positions.iter().map(|position| position.lag).sum::<Option<i64>>() {
         page.sample(&GROUP_LAG_SUM, &[id, topic], lag as f64);
         if !has_partitions {
             page.sample(&GROUP_LAG, &[id, topic, OTHERS], lag as f64);

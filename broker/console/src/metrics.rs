@@ -101,8 +101,10 @@ async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<Pipel
 fn problems(facts: &PipelineFacts, page: &mut Page) {
     let problems = facts.problems();
     for kind in ProblemKind::ALL {
-        let mut found =
-            problems.iter().filter(|it| it.kind == kind && it.needs_attention()).peekable();
+        let mut found = problems
+            .iter()
+            .filter(|problem| problem.kind == kind && problem.needs_attention())
+            .peekable();
         if found.peek().is_none() {
             page.sample(&PIPELINE_PROBLEMS, &[kind.name(), ""], 0.0);
         }

@@ -52,7 +52,7 @@ struct Replica {
 /// Returns the broker that reports for the whole cluster where no other one is in charge.
 pub(crate) fn reporter(image: &Image) -> Option<NodeId> {
     let brokers = image.brokers();
-    brokers.active().map(|it| it.id).min().or_else(|| brokers.iter().map(|it| it.id).min())
+    brokers.active().map(|it| it.id).min().or_else(|| brokers.iter().map(|broker| broker.id).min())
 }
 
 impl<'a> PartitionMetrics<'a> {

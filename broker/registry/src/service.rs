@@ -189,7 +189,7 @@ impl Service {
         let bytes = match self.answer(job, snapshot).await? {
             Answer { reply, entries } if entries.is_empty() => return Ok(reply),
             Answer { entries, .. } => {
-                entries.iter().flat_map(|it| &it.value).map(Bytes::len).sum::<usize>()
+                entries.iter().flat_map(|entry| &entry.value).map(Bytes::len).sum::<usize>()
             }
         };
         let tenant_permit = self.changing.acquire_tenant(&job.tenant).await;

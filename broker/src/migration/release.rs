@@ -243,7 +243,7 @@ impl StoppedNode {
             let is_partition =
                 |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
             let entries = AnyDisk::OS.list(&dir.path).map_err(unreadable)?;
-            for entry in entries.iter().filter(|it| it.is_dir && is_partition(&it.name)) {
+            for entry in entries.iter().filter(|entry| entry.is_dir && is_partition(&entry.name)) {
                 let path = dir.path.join(&entry.name);
                 removed += remove_incomplete_indexes(&AnyDisk::OS, &path).map_err(|error| {
                     Failure::other(&format!("check the indexes in {}", path.display()), &error)

@@ -66,7 +66,10 @@ async fn serve(
         console: members[0].console(),
         registry: members[0].registry(),
         dir,
-        members: members.iter().map(|it| (it.address().to_string(), it.pid())).collect(),
+        members: members
+            .iter()
+            .map(|member| (member.address().to_string(), member.pid()))
+            .collect(),
     };
     // The brokers run with `--quiet`, so they do not repeat this.
     if let Some(text) = cli::unoptimized_note() {

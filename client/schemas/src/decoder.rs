@@ -293,7 +293,7 @@ impl Decoder {
         let target = format!("/subjects?deleted=true&subjectPrefix={prefix}");
         let names: Vec<String> = self.registry.get(&target).await.or_else(empty_if_refused)?;
         let suffix = format!(":{subject}");
-        for name in names.iter().filter(|it| it.ends_with(&suffix) && **it != used.subject) {
+        for name in names.iter().filter(|name| name.ends_with(&suffix) && **name != used.subject) {
             let rival = self.fetch_by_number(id, name).await.or_else(empty_if_refused)?;
             if rival.subject == *name
                 && self.registry.source(&rival).await.or_else(empty_if_refused)? != *source

@@ -65,7 +65,8 @@ impl Source {
 
     /// Returns the size of all its texts.
     pub fn bytes(&self) -> usize {
-        self.text.len() + self.imports.iter().map(|it| it.name.len() + it.text.len()).sum::<usize>()
+        self.text.len()
+            + self.imports.iter().map(|import| import.name.len() + import.text.len()).sum::<usize>()
     }
 }
 

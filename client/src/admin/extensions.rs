@@ -169,11 +169,11 @@ pub fn merge_clients(
             || !client.topics.is_empty()
             || client.last_error.as_ref().map(|it| it.topic.as_str()) == topic
     });
-    clients.sort_by_key(|it| {
+    clients.sort_by_key(|client| {
         std::cmp::Reverse((
-            it.bytes().0.saturating_add(it.bytes().1),
-            it.last_error.is_some(),
-            !it.topics.is_empty(),
+            client.bytes().0.saturating_add(client.bytes().1),
+            client.last_error.is_some(),
+            !client.topics.is_empty(),
         ))
     });
     clients
@@ -191,7 +191,7 @@ pub fn merge_topics(all: impl IntoIterator<Item = TopicActivity>) -> Vec<TopicAc
         .into_iter()
         .map(|(topic, (bytes_in, bytes_out))| TopicActivity { topic, bytes_in, bytes_out })
         .collect();
-    topics.sort_by_key(|it| std::cmp::Reverse(it.bytes_in.saturating_add(it.bytes_out)));
+    topics.sort_by_key(|topic| std::cmp::Reverse(topic.bytes_in.saturating_add(topic.bytes_out)));
     topics
 }
 

@@ -68,7 +68,7 @@ impl Queues {
     pub fn lag(&self) -> Option<i64> {
         self.partitions
             .values()
-            .map(|it| it.offset.lag)
+            .map(|partition| partition.offset.lag)
             .sum::<Option<i64>>()
             .filter(|_| self.error.is_none())
     }
@@ -85,7 +85,7 @@ impl Queues {
                 state
                     .records
                     .iter()
-                    .flat_map(|it| &it.obstacles)
+                    .flat_map(|record| &record.obstacles)
                     .map(|why| (Some(of), why.clone())),
             );
         }
@@ -110,7 +110,11 @@ impl Queues {
                 reasons.push((Some(of), why.into()));
             }
             reasons.extend(
-                state.records.iter().flat_map(|it| delays(it, group)).map(|why| (Some(of), why)),
+                state
+                    .records
+                    .iter()
+                    .flat_map(|record| delays(record, group))
+                    .map(|why| (Some(of), why)),
             );
         }
         reasons

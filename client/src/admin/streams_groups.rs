@@ -47,8 +47,8 @@ impl GroupDescription {
         let names = |tasks: &Vec<TaskIds>| {
             tasks
                 .iter()
-                .flat_map(|it| {
-                    it.partitions.iter().map(|index| format!("{}_{index}", &*it.subtopology_id))
+                .flat_map(|task| {
+                    task.partitions.iter().map(|index| format!("{}_{index}", &*task.subtopology_id))
                 })
                 .collect()
         };
@@ -118,7 +118,7 @@ fn sources(group: &DescribedGroup, tasks: &Assignment) -> Vec<TopicPartition> {
     let mut partitions = Vec::new();
     for part in group.topology.iter().flat_map(|topology| &topology.subtopologies).flatten() {
         for active in
-            tasks.active_tasks.iter().filter(|it| it.subtopology_id == part.subtopology_id)
+            tasks.active_tasks.iter().filter(|task| task.subtopology_id == part.subtopology_id)
         {
             let topics = part
                 .source_topics

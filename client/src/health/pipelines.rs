@@ -34,7 +34,7 @@ impl PipelineFacts {
         }
         problems.sort_by_key(Problem::rank);
         let mut seen = BTreeSet::new();
-        problems.retain(|it| seen.insert((it.kind, it.subject.clone())));
+        problems.retain(|problem| seen.insert((problem.kind, problem.subject.clone())));
         problems
     }
 

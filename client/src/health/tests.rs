@@ -16,9 +16,10 @@ type Case = (&'static str, Vec<Pipelines>, &'static [(Severity, ProblemKind)]);
 fn check(cases: impl IntoIterator<Item = Case>) {
     for (claim, reports, expected) in cases {
         let problems = PipelineFacts { reports, are_complete: true }.problems();
-        let found = Vec::from_iter(problems.iter().map(|it| (it.finding.severity, it.kind)));
+        let found =
+            Vec::from_iter(problems.iter().map(|problem| (problem.finding.severity, problem.kind)));
         assert_eq!(found, expected, "{claim}: {problems:#?}");
-        for Problem { finding, .. } in problems.iter().filter(|it| it.needs_attention()) {
+        for Problem { finding, .. } in problems.iter().filter(|problem| problem.needs_attention()) {
             assert!(finding.advice.contains("`sapwood "), "{claim}: no command in {finding:?}");
         }
     }
@@ -67,7 +68,7 @@ fn writes(hosts: &[Rhythm]) -> TopicWrites {
         |(host, rhythm): (usize, &Rhythm)| Writer { client: client(host), rhythm: *rhythm };
     TopicWrites {
         topic: "logs".into(),
-        rhythm: *hosts.iter().min_by_key(|it| it.idle_ms).expect("a host"),
+        rhythm: *hosts.iter().min_by_key(|host| host.idle_ms).expect("a host"),
         settled_ms: i64::MAX,
         writers: hosts.iter().enumerate().map(writer).collect(),
         is_crowded: false,

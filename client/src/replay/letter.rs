@@ -72,7 +72,7 @@ impl DeadLetterRecord {
         let consumer::Record { key, value, headers, .. } = &self.record;
         key.is_some()
             || value.is_some()
-            || headers.iter().any(|it| !it.key.starts_with(PREFIX.as_bytes()))
+            || headers.iter().any(|header| !header.key.starts_with(PREFIX.as_bytes()))
     }
 
     /// Returns the record to write to a topic with `count` partitions. It is a copy, so that it does not keep a whole batch in memory.

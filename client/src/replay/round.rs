@@ -217,6 +217,9 @@ async fn targets(
 /// Returns the memory that a job takes.
 fn size(job: &Record) -> usize {
     let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-    let headers = job.headers.iter().map(|it| size_of::<Header>() + it.key.len() + len(&it.value));
+    let headers = job
+        .headers
+        .iter()
+        .map(|header| size_of::<Header>() + header.key.len() + len(&header.value));
     size_of::<Record>() + len(&job.key) + len(&job.value) + headers.sum::<usize>()
 }

@@ -19,10 +19,9 @@ pub(super) fn decode(
     received: &mut Vec<Delivery>,
     mut note: impl FnMut(Range<i64>, AcknowledgeType),
 ) -> Result<(), Error> {
-    let acquired = result
-        .acquired_records
-        .iter()
-        .map(|it| (it.first_offset..it.last_offset.saturating_add(1), it.delivery_count));
+    let acquired = result.acquired_records.iter().map(|record| {
+        (record.first_offset..record.last_offset.saturating_add(1), record.delivery_count)
+    });
     let mut acquired = acquired.peekable();
     let decoded = batches(result.records.unwrap_or_default()).try_for_each(
         |batch| -> Result<(), BatchError> {

@@ -44,15 +44,17 @@ impl<'a> Original<'a> {
             [VERSION_3, .., last @ [0xa3, ..]] => {
                 items(content(last)?)?.into_iter().map(Extension::parse).collect::<Option<_>>()?
             }
-            _ if fields.iter().any(|it| matches!(it, [0xa3, ..])) => return None,
+            _ if fields.iter().any(|field| matches!(field, [0xa3, ..])) => return None,
             _ => Vec::new(),
         };
         // The optional fields have context-specific tags.
-        fields.retain(|it| !matches!(it, [0x80..=0xbf, ..]));
+        fields.retain(|field| !matches!(field, [0x80..=0xbf, ..]));
         let [_, _, _, _, subject, _] = fields[..] else { return None };
-        let ids: BTreeSet<&[u8]> = extensions.iter().map(|it| it.id).collect();
+        let ids: BTreeSet<&[u8]> = extensions.iter().map(|extension| extension.id).collect();
         let has_name = subject != EMPTY_NAME
-            || extensions.iter().any(|it| it.id == ALTERNATIVE_NAMES && it.is_critical);
+            || extensions
+                .iter()
+                .any(|extension| extension.id == ALTERNATIVE_NAMES && extension.is_critical);
         let is_valid = has_name && ids.len() == extensions.len();
         is_valid.then_some(Self {
             whole,
@@ -88,7 +90,8 @@ impl<'a> Original<'a> {
     /// alternative names, and a common name that is a host or an address if they have none of its kind.
     pub(super) fn constrained_names(&self) -> Option<Vec<u8>> {
         let alternatives = self.value(ALTERNATIVE_NAMES).map_or(Some(Vec::new()), items)?;
-        let kinds: BTreeSet<Option<&u8>> = alternatives.iter().map(|it| it.first()).collect();
+        let kinds: BTreeSet<Option<&u8>> =
+            alternatives.iter().map(|alternative| alternative.first()).collect();
         let mut names = alternatives.concat();
         for attribute in items(self.subject)?.into_iter().filter_map(items).flatten() {
             if let [COMMON_NAME, value] = items(attribute)?[..] {
@@ -100,7 +103,7 @@ impl<'a> Original<'a> {
     }
 
     fn value(&self, id: Id) -> Option<&'a [u8]> {
-        self.extensions.iter().find(|it| it.id == id).map(|it| it.value)
+        self.extensions.iter().find(|extension| extension.id == id).map(|it| it.value)
     }
 }
 

@@ -87,12 +87,12 @@ fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>
         }
     }
     let kept = [ALTERNATIVE_NAMES, BASIC_CONSTRAINTS, NAME_CONSTRAINTS];
-    Ok(issuers.iter().filter_map(|it| keeping(it, &kept)).collect())
+    Ok(issuers.iter().filter_map(|issuer| keeping(issuer, &kept)).collect())
 }
 
 /// Returns a stand-in with only these extensions of the original.
 fn keeping(original: &Original<'_>, ids: &[Id]) -> Option<CertificateDer<'static>> {
-    let kept = original.extensions.iter().filter(|it| ids.contains(&it.id));
+    let kept = original.extensions.iter().filter(|extension| ids.contains(&extension.id));
     let kept: Vec<&[u8]> = kept.map(|it| it.whole).collect();
     with_extensions(original, &kept)
 }

@@ -56,8 +56,9 @@ impl Trust {
         if all.is_empty() {
             return Err(Error::General(why.into()));
         }
-        authorities
-            .add_parsable_certificates(certificates.iter().filter(|it| may_sign(it)).cloned());
+        authorities.add_parsable_certificates(
+            certificates.iter().filter(|certificate| may_sign(certificate)).cloned(),
+        );
         Ok(Self {
             certificates,
             subjects: all.subjects(),

@@ -191,7 +191,7 @@ impl Pipelines {
         let sees_all_clients = may_describe(ResourceType::Cluster, CLUSTER_NAME);
         let may_see = |client: &ClientName| sees_all_clients || client.principal == principal;
         let before = (self.topics.len(), self.backlogs.len());
-        self.refusals.retain(|it| may_see(&it.client));
+        self.refusals.retain(|refusal| may_see(&refusal.client));
         for Refusal { error, group, colliding_topic, .. } in &mut self.refusals {
             for (resource, name) in [
                 (ResourceType::Topic, &mut error.topic),
@@ -203,13 +203,13 @@ impl Pipelines {
                 }
             }
         }
-        self.topics.retain(|it| may_describe(ResourceType::Topic, &it.topic));
+        self.topics.retain(|topic| may_describe(ResourceType::Topic, &topic.topic));
         for topic in &mut self.topics {
-            topic.writers.retain(|it| may_see(&it.client));
+            topic.writers.retain(|writer| may_see(&writer.client));
         }
-        self.backlogs.retain(|it| {
-            may_describe(ResourceType::Group, &it.group)
-                && may_describe(ResourceType::Topic, &it.topic)
+        self.backlogs.retain(|backlog| {
+            may_describe(ResourceType::Group, &backlog.group)
+                && may_describe(ResourceType::Topic, &backlog.topic)
         });
         self.limits.retain(|usage| sees_all_clients || usage.tenant == principal);
         self.commit_waits.retain(|wait| may_describe(ResourceType::Group, &wait.group));

@@ -91,7 +91,10 @@ impl Replay {
 
     pub(super) fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
         let names = disk.list(folder).unwrap_or_default();
-        names.iter().filter_map(|it| LogId::parse(&it.name)).any(|id| self.logs.contains_key(&id))
+        names
+            .iter()
+            .filter_map(|name| LogId::parse(&name.name))
+            .any(|id| self.logs.contains_key(&id))
     }
 
     /// Restores the segments in a partition's directory, and revokes the log's id, because recovery may rewrite them. Recovery makes

@@ -26,7 +26,9 @@ impl Log {
         let listed: BTreeSet<_> = text.iter().flat_map(|text| text.lines()).collect();
         let is_doubtful = |view: &View| {
             (text.is_some() && !listed.contains(&*line(view)))
-                || orphans.iter().any(|it| (view.segment.base()..view.end).contains(&it.base))
+                || orphans
+                    .iter()
+                    .any(|orphan| (view.segment.base()..view.end).contains(&orphan.base))
         };
         let doubtful: Vec<_> =
             self.sealed_views(0).filter(|view| view.end > start && is_doubtful(view)).collect();

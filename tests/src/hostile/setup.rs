@@ -157,7 +157,11 @@ impl Ports {
         let mut client = RawClient::connect(self.open);
         let committed = || {
             let response = client.call(5, &commit);
-            response.topics[0].partitions.iter().all(|it| it.error_code == 0).then_some(())
+            response.topics[0]
+                .partitions
+                .iter()
+                .all(|partition| partition.error_code == 0)
+                .then_some(())
         };
         wait::until("a commit", LIMIT, committed).expect("the group commits");
     }

@@ -177,7 +177,7 @@ fn assert_workers_read(
     let readers: Vec<_> = languages.iter().map(start).collect();
     for (language, reader) in languages.iter().zip(readers) {
         let orders = reader.and_then(SerializerRun::finish).expect("each record is decoded");
-        let supported: Vec<_> = records.iter().filter(|it| language.supports(it)).collect();
+        let supported: Vec<_> = records.iter().filter(|record| language.supports(record)).collect();
         assert_orders(&format!("{language:?}"), &orders, &supported);
     }
 }

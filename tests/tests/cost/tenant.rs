@@ -130,7 +130,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let quiet = memory_usage(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
     let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
-    all.retain(|attacks| attacks.iter().any(|it| it.to_string().contains(&wanted)));
+    all.retain(|attacks| attacks.iter().any(|attack| attack.to_string().contains(&wanted)));
     assert!(!all.is_empty(), "no attack has {wanted:?} in its name");
     for attacks in &all {
         act(&mut sweep, attacks);

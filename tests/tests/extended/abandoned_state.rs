@@ -266,7 +266,7 @@ fn a_tenant_that_configures_invented_groups_leaves_room_for_another() {
         let resources = (0..200_usize).map(resource).collect();
         let request = IncrementalAlterConfigsRequest::default().with_resources(resources);
         let responses = client.call(1, &request).responses;
-        responses.iter().map(|it| it.error_code).find(|code| *code != 0).unwrap_or(0)
+        responses.iter().map(|response| response.error_code).find(|code| *code != 0).unwrap_or(0)
     };
     Tenants::start().exhaust_until(ErrorCode::PolicyViolation, configure, 50);
 }
@@ -399,7 +399,8 @@ fn produce(
     let request =
         ProduceRequest::default().with_acks(1).with_timeout_ms(30_000).with_topic_data(vec![data]);
     let response = client.call(9, &request);
-    let mut codes = response.responses[0].partition_responses.iter().map(|it| it.error_code);
+    let mut codes =
+        response.responses[0].partition_responses.iter().map(|response| response.error_code);
     codes.find(|code| *code != 0).unwrap_or(0)
 }
 
@@ -474,8 +475,8 @@ fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     ada.send(&codec::encode_request(9, 0, client_id, &record).expect("a frame").into_bytes());
 
     let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
-    let writes = facts.topics.iter().find(|it| it.topic == "logs").expect("it has writes");
-    assert!(writes.writers.iter().any(|it| it.client.client_id == "honest"));
+    let writes = facts.topics.iter().find(|topic| topic.topic == "logs").expect("it has writes");
+    assert!(writes.writers.iter().any(|writer| writer.client.client_id == "honest"));
     assert!(writes.is_crowded, "Eve has no room for all her names");
     let clients = run_sapwood(&broker.address().to_string(), "client list --all -o name");
     assert!(clients.expect("a list").contains("honest"));

@@ -85,7 +85,7 @@ fn has_records(result: &PartitionData) -> bool {
 
 /// Returns the partitions that have records.
 fn served(results: &[PartitionData]) -> Vec<i32> {
-    results.iter().filter(|it| has_records(it)).map(|it| it.partition_index).collect()
+    results.iter().filter(|result| has_records(result)).map(|it| it.partition_index).collect()
 }
 
 /// Writes a record with `acks=all`, as soon as the broker accepts it.

@@ -202,7 +202,9 @@ async fn a_tenant_is_listed_with_its_holdings_before_its_first_request_has_arriv
     let mut operator = RawClient::connect(it.broker.address());
     let listed = wait::until("the holder", LIMIT, || {
         let clients = operator.call(0, &ListClients {}).content?;
-        clients.into_iter().find(|it| it.principal == "User:ada" && it.held_bytes() > 1 << 20)
+        clients
+            .into_iter()
+            .find(|client| client.principal == "User:ada" && client.held_bytes() > 1 << 20)
     });
     listed.expect("it is listed");
 }
@@ -518,7 +520,9 @@ async fn a_user_pays_for_a_response_that_completes_while_it_reauthenticates() {
     assert_eq!(stream.peek(&mut [0]).expect("a response"), 1);
     let listed = wait::until("the holder", LIMIT, || {
         let clients = other.call(0, &ListClients {}).content?;
-        clients.into_iter().find(|it| it.principal == "User:ada" && it.held_bytes() > 1 << 20)
+        clients
+            .into_iter()
+            .find(|client| client.principal == "User:ada" && client.held_bytes() > 1 << 20)
     });
     listed.expect("it is listed");
 }

@@ -148,7 +148,8 @@ fn check_tls_properties(image: &mut Translation<'_>) {
     }
     for (option, variable) in java_options::names(image) {
         let Some(property) = option.strip_prefix("-D") else { continue };
-        let is_among = |prefixes: &[&str]| prefixes.iter().any(|it| property.starts_with(it));
+        let is_among =
+            |prefixes: &[&str]| prefixes.iter().any(|prefix| property.starts_with(prefix));
         let remedy = match TLS_PROPERTIES.iter().find(|(name, _)| *name == property) {
             Some((_, key)) if listeners.keys().any(|name| image.get_for(name, key).is_none()) => {
                 format!("Set {key} instead")

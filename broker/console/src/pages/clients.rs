@@ -59,7 +59,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: Option<&str>) -> Vec<ClientActivity> {
     let reports = inquiry.ask_all(&ListClients {}, "list the clients").await;
     let mut clients = merge_clients(reports.into_iter().map(|(_, client)| client), topic);
-    clients.sort_by_key(|it| it.client_id == sessions::CLIENT_ID);
+    clients.sort_by_key(|client| client.client_id == sessions::CLIENT_ID);
     clients
 }
 

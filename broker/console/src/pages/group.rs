@@ -50,7 +50,7 @@ pub(super) async fn page(
         format!("/groups/{}?{}{list}=", in_path(&name), repeat(&context.fields, &others))
     };
     let mut backlogs = Vec::from_iter(&group.backlogs);
-    backlogs.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
+    backlogs.sort_by_key(|backlog| std::cmp::Reverse((backlog.pace(), backlog.age_ms)));
     let (backlogs, topic_links) =
         paging::page(&backlogs, context.fields.text("topics"), &address("topics"));
     let mut by_lag = Vec::from_iter(&group.positions);

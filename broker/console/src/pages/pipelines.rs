@@ -20,7 +20,7 @@ pub(super) struct Pipelines {
 impl Pipelines {
     pub(super) fn judge(broker: &Broker, facts: &PipelineFacts, viewer: &Viewer) -> Self {
         let sizes = facts.reports.iter().map(|report| {
-            let writers: usize = report.topics.iter().map(|it| 1 + it.writers.len()).sum();
+            let writers: usize = report.topics.iter().map(|topic| 1 + topic.writers.len()).sum();
             writers + report.refusals.len() + report.backlogs.len()
         });
         broker.platform().workers.block_in_place_if(sizes.sum::<usize>() > INLINE_FACTS_MAX, || {

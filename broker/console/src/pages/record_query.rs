@@ -139,7 +139,8 @@ pub(super) async fn usual_columns(
 ) -> Vec<String> {
     let is_small =
         |it: &Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
-    let sample: Vec<_> = records.iter().filter(|it| is_small(it)).take(SAMPLE).cloned().collect();
+    let sample: Vec<_> =
+        records.iter().filter(|record| is_small(record)).take(SAMPLE).cloned().collect();
     let registered = decode::registered(inquiry, user, &sample).await;
     let choose = move || {
         let deadline = Instant::now() + SAMPLE_TIME;

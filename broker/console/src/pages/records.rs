@@ -121,7 +121,7 @@ impl<'a> Results<'a> {
         let ends = positions_text(&extents.ends());
         let held_back = extents.held_back(inquiry).await;
         let has_all_leaders = !extents.has_gaps;
-        let sampled = extents.stretches.iter().find(|it| it.count() > 0).cloned();
+        let sampled = extents.stretches.iter().find(|stretch| stretch.count() > 0).cloned();
         let stretches = extents.narrow(inquiry, fields, &search).await?;
         let mut found = search.run(inquiry, &context.allowance, stretches).await;
         if found.lacks_headroom {

@@ -125,12 +125,9 @@ fn summary(plan: &Replay, report: &Report) -> String {
         sentences.push(format!("Deleted before their replay: {}", numbers::whole(report.deleted)));
     }
     let fate = if plan.skips_failures { "was skipped for good" } else { "cannot be replayed" };
-    sentences.extend(
-        report
-            .failures
-            .iter()
-            .map(|it| format!("Offset {} of {} {fate}: {}", it.offset, it.partition, it.why)),
-    );
+    sentences.extend(report.failures.iter().map(|failure| {
+        format!("Offset {} of {} {fate}: {}", failure.offset, failure.partition, failure.why)
+    }));
     let remaining = report.remaining.filter(|count| *count > 0);
     sentences.extend(remaining.map(|count| format!("Still to replay: {}", numbers::whole(count))));
     sentences.join(". ")

@@ -157,7 +157,8 @@ impl Stream {
     }
 
     async fn changed_rows(&mut self, records: Vec<Record>) -> Result<Option<String>, PageError> {
-        let ids: Vec<_> = records.iter().map(|it| (it.partition.partition, it.offset)).collect();
+        let ids: Vec<_> =
+            records.iter().map(|record| (record.partition.partition, record.offset)).collect();
         if ids == self.sent {
             return Ok(None);
         }

@@ -79,7 +79,7 @@ async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: 
     } else {
         "an unknown size".into()
     };
-    let mut names: Vec<_> = groups.iter().map(|it| it.description.group.clone()).collect();
+    let mut names: Vec<_> = groups.iter().map(|group| group.description.group.clone()).collect();
     if names.len() > GROUPS_NAMED {
         names.splice(GROUPS_NAMED.., [format!("{} more", names.len() - GROUPS_NAMED)]);
     }

@@ -17,8 +17,8 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Markup {
     if states.is_empty() {
         return Markup::default();
     }
-    let sum = |get: fn(&StoreState) -> i64| states.iter().map(|it| get(it)).sum::<i64>();
-    let age_ms = states.iter().filter_map(|it| it.backup_age_ms).min();
+    let sum = |get: fn(&StoreState) -> i64| states.iter().map(|state| get(state)).sum::<i64>();
+    let age_ms = states.iter().filter_map(|state| state.backup_age_ms).min();
     let age = age_ms.map(|ms| format!("{} ago", numbers::milliseconds(ms)));
     html! {
         h2 { "Object store" }

@@ -53,12 +53,15 @@ impl Extents {
     }
 
     pub(super) fn ends(&self) -> Positions {
-        self.stretches.iter().map(|it| (it.partition.partition, it.offsets.end)).collect()
+        self.stretches
+            .iter()
+            .map(|stretch| (stretch.partition.partition, stretch.offsets.end))
+            .collect()
     }
 
     /// Returns the number of offsets that wait behind open transactions, and that no search can see.
     pub(super) async fn held_back(&self, inquiry: &ClusterQuery) -> i64 {
-        let all = Vec::from_iter(self.stretches.iter().map(|it| it.partition.clone()));
+        let all = Vec::from_iter(self.stretches.iter().map(|stretch| stretch.partition.clone()));
         let written = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
         let is_longer = |it: &&Stretch| {
             written.get(&it.partition).is_some_and(|end| end.get() > it.offsets.end)
@@ -110,7 +113,7 @@ impl Extents {
     /// Parses the result of [`remaining_text`], and keeps the offsets that exist. Ignores invalid parts.
     fn intersect(&self, text: &str) -> Vec<Stretch> {
         let extents: BTreeMap<_, _> =
-            self.stretches.iter().map(|it| (it.partition.partition, it)).collect();
+            self.stretches.iter().map(|stretch| (stretch.partition.partition, stretch)).collect();
         let parse = |part: &str| {
             let (index, offsets) = part.split_once(':')?;
             let (start, end) = offsets.split_once('-')?;

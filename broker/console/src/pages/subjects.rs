@@ -40,8 +40,9 @@ async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup
     let wanted = part.to_owned();
     let payer = context.allowance.clone();
     let narrow = move || {
-        let reservation =
-            payer.try_reserve(subjects.iter().map(|it| size_of_val(it) + it.len()).sum())?;
+        let reservation = payer.try_reserve(
+            subjects.iter().map(|subject| size_of_val(subject) + subject.len()).sum(),
+        )?;
         subjects.retain(|subject| subject.contains(&wanted));
         Some((subjects, reservation))
     };

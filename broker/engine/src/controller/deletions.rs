@@ -146,7 +146,12 @@ impl Controller {
         let can_return = !name.is_internal() && image.links().topic(id).is_none();
         // The time identifies a deletion, so it must differ from the last one, whatever the clocks say.
         let earliest = TimestampMs(image.trash().deleted_at(id).map_or(0, TimestampMs::get) + 1);
-        let epoch = topic.partitions.iter().map(|it| it.leader_epoch.get() + 1).max().unwrap_or(0);
+        let epoch = topic
+            .partitions
+            .iter()
+            .map(|partition| partition.leader_epoch.get() + 1)
+            .max()
+            .unwrap_or(0);
         match trash.filter(|_| can_return) {
             Some(request) => {
                 draft.add(TrashTopicRecord { id, deleted_at: request.at.max(earliest) });

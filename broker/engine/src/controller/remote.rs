@@ -71,7 +71,7 @@ structs! {
 
 pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
     // Giving up needs no feature. A compacted log keeps its tombstones until then, even if the store has never answered.
-    if request.proposals.iter().any(|it| it.update.is_some()) {
+    if request.proposals.iter().any(|proposal| proposal.update.is_some()) {
         check_feature(draft.image())?;
     }
     for &RemoteProposal { partition: key, leader_epoch, update } in &request.proposals {

@@ -388,7 +388,7 @@ fn share_state_bytes(id: &GroupId, states: usize) -> usize {
 }
 
 fn task_bytes(offsets: &[TaskOffset]) -> usize {
-    offsets.iter().map(|it| NAME_BYTES + it.subtopology_id.len()).sum()
+    offsets.iter().map(|offset| NAME_BYTES + offset.subtopology_id.len()).sum()
 }
 
 fn member_bytes(id: &MemberId) -> usize {
@@ -408,7 +408,10 @@ fn metadata_bytes(metadata: &str) -> usize {
 }
 
 fn protocol_bytes(protocols: &[Protocol]) -> usize {
-    protocols.iter().map(|it| 2 * NAME_BYTES + it.name.len() + it.metadata.len()).sum()
+    protocols
+        .iter()
+        .map(|protocol| 2 * NAME_BYTES + protocol.name.len() + protocol.metadata.len())
+        .sum()
 }
 
 fn name_bytes(topics: &BTreeSet<TopicName>) -> usize {

@@ -153,7 +153,7 @@ impl Coordinator {
             let timeout = self.config.roster_session_timeouts[usize::from(group.share().is_none())];
             let sharing = group.share().into_iter().flat_map(|it| it.members.keys());
             for member in
-                sharing.chain(group.streams().into_iter().flat_map(|it| it.members.keys()))
+                sharing.chain(group.streams().into_iter().flat_map(|stream| stream.members.keys()))
             {
                 self.timers
                     .set(Timer::Session(id.clone(), member.clone()), now.instant.after(timeout));
@@ -229,7 +229,7 @@ impl StoredGroup {
         share.chain(
             self.streams
                 .iter()
-                .flat_map(|it| it.tombstones())
+                .flat_map(|stream| stream.tombstones())
                 .map(|entry| Record::Streams(id.clone(), entry.into())),
         )
     }

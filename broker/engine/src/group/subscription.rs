@@ -27,7 +27,8 @@ pub(super) fn topic_count(subscription: &[u8]) -> Option<usize> {
 /// Returns all topics of these subscriptions, or `None` if one of them cannot be read, or if they are too many.
 pub(super) fn union<'a>(subscriptions: impl Iterator<Item = &'a Bytes>) -> Subscribed {
     let subscriptions = Vec::from_iter(subscriptions);
-    let names: Option<usize> = subscriptions.iter().map(|it| topic_count(it)).sum();
+    let names: Option<usize> =
+        subscriptions.iter().map(|subscription| topic_count(subscription)).sum();
     if names? > NAMES_MAX {
         return None;
     }

@@ -91,7 +91,8 @@ impl Command {
         failed_preconditions: &[FailedPrecondition],
     ) -> Vec<LinkCheck> {
         // If a cluster does not respond, the other conditions are unknown.
-        let is_complete = failed_preconditions.iter().all(|it| it.check != Check::Clusters);
+        let is_complete =
+            failed_preconditions.iter().all(|precondition| precondition.check != Check::Clusters);
         let mut checks = Vec::new();
         for (check, rules, condition) in &PRECONDITIONS {
             let result = |passed, is_forced, text| LinkCheck {
@@ -100,8 +101,10 @@ impl Command {
                 is_forced,
                 text,
             };
-            let found: Vec<_> =
-                failed_preconditions.iter().filter(|it| it.check == *check).collect();
+            let found: Vec<_> = failed_preconditions
+                .iter()
+                .filter(|precondition| precondition.check == *check)
+                .collect();
             match self.rule(rules) {
                 Skip => {}
                 _ if found.is_empty() => {
@@ -193,7 +196,11 @@ mod tests {
         let failed_precondition =
             FailedPrecondition::of(check, "lost", (0..12).map(|it| it.to_string()), "Wait.");
         let checks = Command::Change(action).judge(is_forced, failed_precondition.as_slice());
-        checks.into_iter().filter(|it| !it.text.is_empty()).map(|it| (it.passed, it.text)).collect()
+        checks
+            .into_iter()
+            .filter(|check| !check.text.is_empty())
+            .map(|it| (it.passed, it.text))
+            .collect()
     }
 
     #[test]

@@ -222,7 +222,7 @@ impl<W: Waiter> Partition<W> {
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would remain. A replica that is down
     /// counts as one with room, or a restart could cost records, unless no replica with room is in sync.
     pub fn record_pressure(&mut self, replica: NodeId, min_in_sync: i32, now: Instant) -> bool {
-        self.pressures.retain(|it| now.since(it.last_report) < REPORT_PAUSE_MAX);
+        self.pressures.retain(|pressure| now.since(pressure.last_report) < REPORT_PAUSE_MAX);
         let own = self.pressures.extract_if(.., |it| it.replica == replica).next();
         let first_report = own.map_or(now, |own| own.first_report);
         self.pressures.push(Pressure { replica, first_report, last_report: now });

@@ -57,7 +57,7 @@ impl<W: Waiter> Partition<W> {
     /// Returns whether these batches must wait for the marker of an old transaction.
     pub(super) fn is_held(&self, batches: &[RecordBatch]) -> bool {
         !self.held.is_empty()
-            && batches.iter().any(|it| self.held.contains(&it.header().producer_id))
+            && batches.iter().any(|batch| self.held.contains(&batch.header().producer_id))
     }
 
     /// Forgets the old batches of a producer that takes this partition for a new one, and numbers its records anew. They would otherwise

@@ -230,7 +230,7 @@ fn is_dropped(resource: &ConfigResource, key: &str) -> bool {
 fn notes(old: &Image, to: &Destination) -> Vec<String> {
     let mut notes = Vec::new();
     let brokers = to.sorted_brokers().len();
-    let reduced = old.topics().iter().filter(|it| it.replication_factor() > brokers).count();
+    let reduced = old.topics().iter().filter(|topic| topic.replication_factor() > brokers).count();
     if reduced > 0 {
         notes.push(format!(
             "The replication factor of {reduced} topic(s) is reduced to {brokers}, the number of brokers."

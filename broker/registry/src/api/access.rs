@@ -34,7 +34,8 @@ impl Access<'_> {
         if operation.is_some_and(|operation| self.0.require(operation, Some(topic))) {
             return Ok(());
         }
-        let names: Vec<String> = operations.iter().map(|it| format!("{it:?}")).collect();
+        let names: Vec<String> =
+            operations.iter().map(|operation| format!("{operation:?}")).collect();
         Err(Code::Denied.because(format!(
             "User is denied operation {} on Subject: {subject}. It needs an ACL for the topic \
              '{topic}'",

@@ -99,7 +99,8 @@ impl Candidate {
         wanted: &Content,
         versions: &[&'v Version],
     ) -> Outcome<Option<&'v Version>> {
-        let alike = versions.iter().rev().copied().filter(|it| is_annotated_like(wanted, it));
+        let alike =
+            versions.iter().rev().copied().filter(|version| is_annotated_like(wanted, version));
         let (same, others): (Vec<&Version>, Vec<&Version>) =
             alike.partition(|it| self.has_references(&it.content.references));
         if let Some(&found) = same.iter().find(|it| it.content.text == self.sent.text) {

@@ -123,9 +123,10 @@ impl Written {
     }
 
     fn review(&mut self, topic: &Topic, now: Instant) {
-        let epochs = topic.partitions.iter().map(|it| i64::from(it.leader_epoch.get())).sum();
+        let epochs =
+            topic.partitions.iter().map(|partition| i64::from(partition.leader_epoch.get())).sum();
         let has_changed = self.epochs.replace(epochs).is_some_and(|before| before != epochs);
-        if has_changed || topic.partitions.iter().any(|it| it.leader.is_none()) {
+        if has_changed || topic.partitions.iter().any(|partition| partition.leader.is_none()) {
             self.unsettled_at = now;
         }
         self.writers.retain(|_, (writer, _)| {

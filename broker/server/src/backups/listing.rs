@@ -43,7 +43,10 @@ impl Listing {
 
     fn of(objects: &[Object]) -> Self {
         Self(
-            objects.iter().filter_map(|it| Some((BackupName::parse(&it.key)?, it.bytes))).collect(),
+            objects
+                .iter()
+                .filter_map(|object| Some((BackupName::parse(&object.key)?, object.bytes)))
+                .collect(),
         )
     }
 

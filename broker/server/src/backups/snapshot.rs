@@ -222,7 +222,7 @@ async fn report(
 /// them, a client that keeps creating topics would make every backup inconsistent.
 fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();
-    for topic in image.topics().iter().filter(|it| it.name.as_str() != TopicName::SCHEMAS) {
+    for topic in image.topics().iter().filter(|topic| topic.name.as_str() != TopicName::SCHEMAS) {
         let known = earlier.topics().by_id(topic.id);
         let open = hosted.by_id(topic.id);
         for (index, partition) in topic.numbered() {

@@ -162,7 +162,7 @@ impl Backlogs {
     fn add_first_ends(&self, groups: &mut [Group]) {
         for group in groups {
             let Some(memory) = self.groups.get(&*group.id) else { continue };
-            for at in group.positions.iter_mut().filter(|it| !it.is_committed) {
+            for at in group.positions.iter_mut().filter(|position| !position.is_committed) {
                 let topic = memory.topics.get(&at.topic);
                 at.first_end = topic.and_then(|it| it.first_ends.get(&at.partition)).copied();
             }
@@ -181,9 +181,9 @@ impl Backlogs {
             if group.has_all_positions && !is_between_assignments {
                 group.backlogs = memory.backlogs(group, now, &mut report_loss);
             }
-            group.positions.retain(|it| it.is_committed);
+            group.positions.retain(|position| position.is_committed);
             memory.troubled =
-                group.backlogs.iter().filter(|it| it.is_troubled()).cloned().collect();
+                group.backlogs.iter().filter(|backlog| backlog.is_troubled()).cloned().collect();
         }
     }
 }
@@ -192,10 +192,13 @@ impl GroupHistory {
     fn record_activity(&mut self, group: &mut Group, now: i64) {
         // Without the time of a last progress, which a share group does not store, this coordinator counts from its first sample.
         let is_new_share = group.is_share() && self.topics.is_empty();
-        for position in group.positions.iter_mut().filter(|it| is_new_share || !it.is_committed) {
+        for position in
+            group.positions.iter_mut().filter(|position| is_new_share || !position.is_committed)
+        {
             position.committed_at = now;
         }
-        let committed_at = group.positions.iter().map(|it| it.committed_at).max().unwrap_or(0);
+        let committed_at =
+            group.positions.iter().map(|position| position.committed_at).max().unwrap_or(0);
         if group.members > 0 || (self.seen_at != 0 && committed_at > self.active_at) {
             self.seen_active_at = Some(now);
         }
@@ -284,7 +287,9 @@ impl TopicHistory {
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
         let mut known = positions
             .iter()
-            .map(|it| Some((it, it.start?, it.lag?, it.unread_range?)))
+            .map(|position| {
+                Some((position, position.start?, position.lag?, position.unread_range?))
+            })
             .collect::<Option<Vec<_>>>()?;
         let uncommitted = known.iter().filter(|(at, ..)| !at.is_committed);
         let first_ends = uncommitted.map(|(at, start, lag, _)| {
@@ -298,7 +303,7 @@ impl TopicHistory {
         if known.is_empty() {
             return None;
         }
-        let has_committed = positions.iter().any(|it| it.is_committed);
+        let has_committed = positions.iter().any(|position| position.is_committed);
         let mut backlog = Backlog { has_committed, ..Backlog::default() };
         for (at, start, lag, unread_range) in &known {
             let first =
@@ -358,10 +363,15 @@ impl TopicHistory {
 /// Returns the time until retention deletes an unread record of a topic. The oldest one has this age.
 fn expires_ms(positions: &[Position], age_ms: i64) -> Option<i64> {
     // Members that never commit may well have read the oldest records.
-    let firsts =
-        || positions.iter().filter(|it| it.is_committed).filter_map(|it| it.unread_range?.first);
+    let firsts = || {
+        positions
+            .iter()
+            .filter(|position| position.is_committed)
+            .filter_map(|it| it.unread_range?.first)
+    };
     // A topic's budget deletes the record once the newer records of all partitions fill it.
-    let rate: i64 = positions.iter().filter_map(|it| Some(it.unread_range?.bytes_per_second)).sum();
+    let rate: i64 =
+        positions.iter().filter_map(|position| Some(position.unread_range?.bytes_per_second)).sum();
     let later: i64 = firsts().map(|first| first.later_bytes).sum();
     let newer = later.max(rate.saturating_mul(age_ms / 1000));
     let by_budget = firsts().filter_map(|first| {

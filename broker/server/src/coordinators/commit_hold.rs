@@ -85,7 +85,7 @@ impl CommitGate {
 impl Drop for GateGuard {
     fn drop(&mut self) {
         self.gate.change(|deadlines| {
-            if let Some(at) = deadlines.iter().position(|it| *it == self.until) {
+            if let Some(at) = deadlines.iter().position(|deadline| *deadline == self.until) {
                 deadlines.swap_remove(at);
             }
         });

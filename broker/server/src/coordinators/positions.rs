@@ -52,7 +52,7 @@ impl Group {
 
     /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
     pub fn lag(&self) -> i64 {
-        let uncommitted = self.backlogs.iter().map(|it| it.uncommitted_lag);
+        let uncommitted = self.backlogs.iter().map(|backlog| backlog.uncommitted_lag);
         self.positions.iter().filter_map(|position| position.lag).chain(uncommitted).sum()
     }
 

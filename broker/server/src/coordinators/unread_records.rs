@@ -82,7 +82,8 @@ async fn call_leaders(
         }
         broker.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
     };
-    let responses = join_all(requests.into_iter().map(|it| timeout(wait, call(it)))).await;
+    let responses =
+        join_all(requests.into_iter().map(|request| timeout(wait, call(request)))).await;
     let partitions = responses.into_iter().flatten().flatten().flatten();
     partitions.map(|it| ((it.topic.clone(), it.partition), it)).collect()
 }

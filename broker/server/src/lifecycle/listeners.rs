@@ -195,7 +195,8 @@ fn current_limits(
     let Listener { name, limits: at_start, .. } = listener;
     move || {
         let settings = settings.load();
-        let found = settings.broker().cluster.listeners.iter().find(|it| it.name == name);
+        let found =
+            settings.broker().cluster.listeners.iter().find(|listener| listener.name == name);
         found.map_or(at_start, |it| it.limits)
     }
 }

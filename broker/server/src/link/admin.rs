@@ -36,8 +36,9 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let state = broker.image().links().state(&source.spec.name);
     let mut failed_preconditions = survey.failed_preconditions(broker, &source);
     // After the switch, this cluster decides who has access.
-    failed_preconditions.retain(|it| {
-        Command::Define.needs(it.check) && (it.check != Check::Access || state.is_copy())
+    failed_preconditions.retain(|precondition| {
+        Command::Define.needs(precondition.check)
+            && (precondition.check != Check::Access || state.is_copy())
     });
     if let Some(failed_precondition) = failed_preconditions.first() {
         return Err(ApiError::new(ErrorCode::PolicyViolation, failed_precondition.to_string()));

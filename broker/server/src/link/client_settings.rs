@@ -77,8 +77,11 @@ pub(super) fn check_access(stored: &[LinkSetting], config: &BrokerConfig) -> Res
     let is_checked = logs_in
         && config.authorization.authorizer_class_name.is_empty()
         && !config.links.link_allow_wider_access;
-    let mut open =
-        config.cluster.listeners.iter().filter(|it| !it.for_controllers && !it.authenticates());
+    let mut open = config
+        .cluster
+        .listeners
+        .iter()
+        .filter(|listener| !listener.for_controllers && !listener.authenticates());
     open.next().filter(|_| is_checked).map_or(Ok(()), |listener| {
         Err(format!(
             "the source requires a login, but listener {} here does not, and authorizer.class.name is not set. Change that, or set \

@@ -267,9 +267,11 @@ impl QueueCopier<'_> {
             }
         }
         let mut withheld = Vec::new();
-        if changes.iter().any(|it| delegation(it).is_some()) && has_authorizer(self.here).await {
+        if changes.iter().any(|change| delegation(change).is_some())
+            && has_authorizer(self.here).await
+        {
             withheld.extend(changes.iter().filter_map(delegation));
-            changes.retain(|it| delegation(it).is_none());
+            changes.retain(|change| delegation(change).is_none());
         }
         if !changes.is_empty() {
             self.here.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;

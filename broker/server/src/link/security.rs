@@ -318,8 +318,9 @@ impl SourceSecurity {
                 _ => Vec::new(),
             };
             // The administrators of this source must not open the source of another link.
-            patterns
-                .retain(|it| check_grant(broker, &(it.clone(), entry.clone()), Some(link)).is_ok());
+            patterns.retain(|pattern| {
+                check_grant(broker, &(pattern.clone(), entry.clone()), Some(link)).is_ok()
+            });
             if patterns != [pattern] {
                 self.incomplete.push(original.to_string());
             }

@@ -150,7 +150,7 @@ fn len(bytes: &Option<Bytes>) -> usize {
 }
 
 fn size_of(headers: &[Header]) -> usize {
-    headers.iter().map(|it| 10 + it.key.len() + len(&it.value)).sum()
+    headers.iter().map(|header| 10 + header.key.len() + len(&header.value)).sum()
 }
 
 /// Returns the headers of KIP-1191.

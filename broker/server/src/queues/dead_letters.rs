@@ -309,7 +309,8 @@ async fn produce(
     let response =
         broker.peers.call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION).await;
     let response = response.map_err(|_| format!("broker {leader} does not respond"))?;
-    let mut results = response.responses.into_iter().flat_map(|it| it.partition_responses);
+    let mut results =
+        response.responses.into_iter().flat_map(|response| response.partition_responses);
     let result = results.next().ok_or_else(|| failed(ErrorCode::UnknownServerError))?;
     share_calls::check(result.error_code)
         .map_err(|code| result.error_message.map_or_else(|| failed(code), |why| why.to_string()))

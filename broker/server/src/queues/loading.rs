@@ -92,9 +92,9 @@ fn epoch_starts(share: &SharePartition) -> Result<Vec<EpochStart>, ErrorCode> {
         .epochs()
         .starts()
         .iter()
-        .filter(|it| it.epoch < share.epoch)
+        .filter(|start| start.epoch < share.epoch)
         .map(|it| (it.epoch, it.start_offset));
-    let later = partition.log().epochs().starts().iter().find(|it| it.epoch >= share.epoch);
+    let later = partition.log().epochs().starts().iter().find(|start| start.epoch >= share.epoch);
     let own = (share.epoch, later.map_or(partition.offsets().end, |it| it.start_offset));
     Ok(earlier
         .chain([own])

@@ -100,7 +100,8 @@ impl Originals {
     /// Keeps the first batches that have one of these offsets, and measures them without keeping their records.
     fn select(mut self, offsets: &[i64]) -> Self {
         let is_wanted = |batch: &RecordBatch| {
-            let first = offsets.partition_point(|it| *it < batch.header().base_offset.get());
+            let first =
+                offsets.partition_point(|offset| *offset < batch.header().base_offset.get());
             offsets.get(first).is_some_and(|it| *it < batch.header().next_offset().get())
         };
         let mut unpacked = 0;
@@ -128,8 +129,10 @@ impl Originals {
 
     /// Returns a function from an offset to its content, which decompresses the batches one by one. The offsets must ascend.
     pub(super) fn into_contents(self) -> impl FnMut(i64) -> Content {
-        let opened =
-            self.batches.into_iter().filter_map(|it| it.records_within(OPENED_BYTES_MAX).ok());
+        let opened = self
+            .batches
+            .into_iter()
+            .filter_map(|batch| batch.records_within(OPENED_BYTES_MAX).ok());
         let mut records = opened
             .flat_map(|records| records.with_headers_max(HEADERS_MAX + 1).map_while(Result::ok))
             .peekable();
@@ -170,7 +173,7 @@ mod tests {
         let selected = originals(&vec![0; 2 * READ_BYTES_MAX], &[]).select(&[1, 2]);
         assert_eq!((selected.end, selected.bytes / READ_BYTES_MAX), (2, 2));
         assert_eq!(
-            Vec::from_iter(selected.batches.iter().map(|it| it.header().base_offset)),
+            Vec::from_iter(selected.batches.iter().map(|batch| batch.header().base_offset)),
             [Offset(1)]
         );
     }

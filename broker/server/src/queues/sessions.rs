@@ -85,7 +85,7 @@ impl Session {
     /// Returns whether its member holds a record, which the end of the session would release.
     pub(crate) fn holds_records(&self) -> bool {
         let state = self.state.lock();
-        let mut attachments = state.partitions.values().flat_map(|it| &it.attachment);
+        let mut attachments = state.partitions.values().flat_map(|partition| &partition.attachment);
         attachments.any(|it| it.share.with_window(|it| it.is_held_by(&self.holder)) == Some(true))
     }
 

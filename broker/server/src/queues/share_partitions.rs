@@ -67,7 +67,7 @@ impl<T> SharePartitions<T> {
         if diff.features {
             return self.all().collect();
         }
-        let groups = diff.configs.iter().filter(|it| it.kind == ResourceKind::Group);
+        let groups = diff.configs.iter().filter(|config| config.kind == ResourceKind::Group);
         let mut found = Vec::from_iter(groups.flat_map(|it| self.of_group(&it.name)));
         for topic in &diff.topics {
             let (id, changed) = match topic {

@@ -111,7 +111,8 @@ pub(super) fn finish(
     image: Image,
 ) -> Result<(), RestoreError> {
     let mut ranges = vec![LogRanges::new(); site.dirs.log_dirs().len()];
-    for Written { replica, offsets, .. } in logs.iter().filter(|it| it.replica.deleted_at.is_none())
+    for Written { replica, offsets, .. } in
+        logs.iter().filter(|log| log.replica.deleted_at.is_none())
     {
         ranges[replica.log_dir].insert(replica.id.clone(), offsets.clone());
     }

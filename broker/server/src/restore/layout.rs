@@ -74,8 +74,11 @@ impl Layout {
         downloads: bool,
         chunk_bytes: u64,
     ) -> Result<(), RestoreError> {
-        let logs: BTreeMap<Key, &LogBackup> =
-            self.tasks.iter().filter_map(|it| Some((it.key, source.backup.log(it.key)?))).collect();
+        let logs: BTreeMap<Key, &LogBackup> = self
+            .tasks
+            .iter()
+            .filter_map(|task| Some((task.key, source.backup.log(task.key)?)))
+            .collect();
         let mut slices = find_slices(store, source, &logs).await?;
         for task in &mut self.tasks {
             if let Some(log) = logs.get(&task.key) {

@@ -91,7 +91,7 @@ impl Plan {
         };
         missing.extend(gaps(
             log.incremental_start..log.end,
-            slices.iter().map(|it| it.offsets.clone()),
+            slices.iter().map(|slice| slice.offsets.clone()),
         ));
         let Range { start, mut end } = local_offsets(log, downloads);
         let skips_gaps = is_compacted || needs_remote_segments(log, downloads);
@@ -157,7 +157,7 @@ pub(super) async fn find_slices(
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<BTreeMap<Key, Vec<Extent>>, RestoreError> {
     let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.slice_sequence));
-    let writers = BTreeSet::from_iter(writers.iter().map(|it| (it.series, it.node)));
+    let writers = BTreeSet::from_iter(writers.iter().map(|writer| (writer.series, writer.node)));
     let mut incremental_segments = Vec::from_iter(source.incremental_segments.iter().copied());
     incremental_segments.retain(|name| writers.contains(&(name.series, name.node)));
     let mut slices = BTreeMap::<Key, Vec<Extent>>::new();

@@ -26,7 +26,8 @@ const VERIFIED_AT_ONCE: usize = 8;
 /// Returns all backups in the store, in ascending order.
 pub async fn list(store: &dyn Store) -> Result<Vec<BackupName>, RestoreError> {
     let objects = Pages::new(store, BACKUPS_PREFIX, Retries::MANY).collect().await?;
-    let mut names = Vec::from_iter(objects.iter().filter_map(|it| BackupName::parse(&it.key)));
+    let mut names =
+        Vec::from_iter(objects.iter().filter_map(|object| BackupName::parse(&object.key)));
     names.sort();
     Ok(names)
 }
@@ -336,7 +337,7 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
         return Err(unreadable("it only announces a cluster, and has no data".into()));
     }
     let objects = Pages::new(store, BACKUPS_PREFIX, Retries::MANY).collect().await?;
-    let Some(bytes) = objects.iter().find(|it| it.key == key).map(|it| it.bytes) else {
+    let Some(bytes) = objects.iter().find(|object| object.key == key).map(|it| it.bytes) else {
         return Err(RestoreError::NoBackup(key));
     };
     let whole = Location { key: key.into(), range: 0..bytes };

@@ -71,7 +71,7 @@ impl Report<'_> {
         if let Some(outcome) = self.outcome {
             let missing = BTreeSet::from_iter(self.choice.missing());
             content.notes =
-                outcome.notes.iter().filter(|it| !missing.contains(it)).cloned().collect();
+                outcome.notes.iter().filter(|note| !missing.contains(note)).cloned().collect();
         } else if let Some(source) = source {
             content.notes.extend(self.choice.losses.iter().chain(&source.remedies).cloned());
         }

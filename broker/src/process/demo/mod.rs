@@ -153,7 +153,8 @@ async fn create_topics(stage: &Stage) -> Result<(), Error> {
 /// Recognizes a topic of the demo by its limits. The user may have changed one of them, to see what happens.
 async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
     let entries = admin.describe_configs_with_synonyms(&Resource::Topic(name.into())).await?;
-    let settings = entries.iter().filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?)));
+    let settings =
+        entries.iter().filter_map(|entry| Some((entry.name.as_str(), entry.value.as_deref()?)));
     if settings.filter(|setting| LIMITS.contains(setting)).count() >= LIMITS.len() - 1 {
         return Ok(());
     }

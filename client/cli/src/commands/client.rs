@@ -71,14 +71,13 @@ impl Client {
         if !list.all {
             clients.iter_mut().for_each(forget_own_error);
         }
-        clients.retain(|it| {
-            (list.all || it.is_notable())
-                && list
-                    .user
-                    .as_ref()
-                    .is_none_or(|user| [&*it.principal, user_of(it)].contains(&user.as_str()))
-                && (it.is_throttled || !list.throttled)
-                && (it.last_error.is_some() || !list.errors)
+        clients.retain(|client| {
+            (list.all || client.is_notable())
+                && list.user.as_ref().is_none_or(|user| {
+                    [&*client.principal, user_of(client)].contains(&user.as_str())
+                })
+                && (client.is_throttled || !list.throttled)
+                && (client.last_error.is_some() || !list.errors)
         });
         list.output.print(out, &listing(&clients))?;
         outcome.done()

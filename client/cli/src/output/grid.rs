@@ -49,10 +49,11 @@ impl Grid {
             if column.kind != Kind::Text || *width == 0 {
                 continue;
             }
-            let names = BTreeSet::from_iter(readings.iter().map(|it| it.text.as_str()));
+            let names = BTreeSet::from_iter(readings.iter().map(|reading| reading.text.as_str()));
             let short = abbreviations(&names, *width);
             has_shortened |= !short.is_empty();
-            let texts = Vec::from_iter(readings.iter().map(|it| short.get(&*it.text).cloned()));
+            let texts =
+                Vec::from_iter(readings.iter().map(|reading| short.get(&*reading.text).cloned()));
             for (reading, text) in readings.iter_mut().zip(texts) {
                 if let Some(text) = text {
                     reading.text = text;
@@ -109,8 +110,8 @@ pub(super) fn lines(reading: &Reading, width: usize) -> Vec<String> {
 
 fn need(column: &Column, readings: &[Reading], is_whole: bool) -> Need {
     let heading = text_width(&column.heading());
-    let full = readings.iter().map(|it| text_width(&it.text)).fold(heading, usize::max);
-    let is_rigid = full <= RIGID_MAX || readings.iter().any(|it| it.is_number);
+    let full = readings.iter().map(|reading| text_width(&reading.text)).fold(heading, usize::max);
+    let is_rigid = full <= RIGID_MAX || readings.iter().any(|reading| reading.is_number);
     let least = match column.kind {
         Kind::Prose if !is_rigid => RIGID_MAX.max(heading),
         Kind::Text if !is_rigid && !is_whole => NAME_MIN.max(heading),

@@ -187,7 +187,7 @@ impl<'a> Comparison<'a> {
     fn enums(&mut self, name: &Name, reader: &Enum, writer: &Enum) -> Result<bool, Invalid> {
         self.steps.take(writer.symbols.len())?;
         let has_default = reader.default.as_ref().is_some_and(|it| reader.has(it));
-        let has_all = writer.symbols.iter().all(|it| reader.has(it));
+        let has_all = writer.symbols.iter().all(|symbol| reader.has(symbol));
         Ok(has_default || has_all || self.refuse(&Fault::Symbols(name, reader, writer)))
     }
 

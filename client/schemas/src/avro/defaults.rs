@@ -13,7 +13,11 @@ const VALUES_MAX: usize = 2_000_000;
 
 pub(super) fn check(types: &Types) -> Result<(), Invalid> {
     let mut check = Check { types, values: 0 };
-    types.definitions.iter().filter(|it| it.is_new).try_for_each(|it| check.definition(it))
+    types
+        .definitions
+        .iter()
+        .filter(|definition| definition.is_new)
+        .try_for_each(|it| check.definition(it))
 }
 
 struct Check<'a> {

@@ -34,7 +34,9 @@ fn depth<'a>(schema: &'a Schema, records: &mut HashMap<&'a Name, usize>) -> usiz
     let inner = match schema {
         Schema::Array(array) => Some(depth(&array.items, records)),
         Schema::Map(map) => Some(depth(&map.types, records)),
-        Schema::Union(union) => union.variants().iter().map(|it| depth(it, records)).max(),
+        Schema::Union(union) => {
+            union.variants().iter().map(|variant| depth(variant, records)).max()
+        }
         Schema::Ref { name } => Some(records.get(name).copied().unwrap_or(1)),
         Schema::Record(record) => {
             records.insert(&record.name, usize::MAX);

@@ -177,7 +177,7 @@ impl Parser {
             let read = self.field(json, field, name.namespace());
             fields.push(read.map_err(|why| within(why, "the field", field))?);
         }
-        let positions = self.positions(fields.iter().map(|it| &it.name)).map_err(place)?;
+        let positions = self.positions(fields.iter().map(|field| &field.name)).map_err(place)?;
         Ok(Body::Record(Record { fields, positions, is_error: json["type"] == "error" }))
     }
 

@@ -20,7 +20,7 @@ const CHAIN: &str = r#"{"type":"record","name":"A","fields":[{"name":"a","type":
 
 fn source(text: &str, imports: &[String]) -> Source {
     let imports =
-        imports.iter().map(|it| Import { name: "other".into(), text: it.as_str().into() });
+        imports.iter().map(|import| Import { name: "other".into(), text: import.as_str().into() });
     Source { text: text.into(), imports: imports.collect(), ..Source::default() }
 }
 
@@ -182,7 +182,8 @@ fn a_comparison_gives_javas_kinds_and_paths() {
     ];
     for (reader, writer, expected) in pairs {
         let reasons = compare(reader, writer).expect("a verdict");
-        let found: Vec<_> = reasons.iter().map(|it| format!("{} {}", it.kind, it.path)).collect();
+        let found: Vec<_> =
+            reasons.iter().map(|reason| format!("{} {}", reason.kind, reason.path)).collect();
         assert_eq!(found.join(", "), *expected, "{reader} reads {writer}");
     }
 }
@@ -192,7 +193,7 @@ fn a_reason_names_the_field() {
     let reasons = compare(&ORDER.replace("long", "int"), ORDER).expect("a verdict");
     let expected = "The type in the field 'id' of 'shop.Order' is int in the {reader} schema, which \
                     cannot read long in the {writer} one. Keep the type, or use a union of both";
-    assert_eq!(Vec::from_iter(reasons.iter().map(|it| &it.description)), [expected]);
+    assert_eq!(Vec::from_iter(reasons.iter().map(|reason| &reason.description)), [expected]);
 }
 
 #[test]
@@ -407,6 +408,6 @@ fn a_failed_branch_takes_back_the_verdicts_that_assumed_it() {
     let top = |f: String| record("T", &[&format!("f: {f}"), r#"g: "B""#]);
     let reader = top(format!("[{},{}]", a("int"), record("o.A", &[""; 0])));
     let reasons = compare(&reader, &top(a("string"))).expect("the steps suffice");
-    let paths: Vec<_> = reasons.iter().map(|it| &it.path).collect();
+    let paths: Vec<_> = reasons.iter().map(|reason| &reason.path).collect();
     assert_eq!(paths, ["/fields/1/type/fields/0/type/1"]);
 }

@@ -24,7 +24,7 @@ pub(super) fn json(types: &Types, form: Form) -> Result<Value, Invalid> {
 /// Fails if the stored text would mention a type without a namespace inside a namespace that has a
 /// type of the same name. The mention would then mean the other type.
 pub(super) fn check_mentions(types: &Types) -> Result<(), Invalid> {
-    let rivals = types.definitions.iter().map(|it| it.name.full()).collect();
+    let rivals = types.definitions.iter().map(|definition| definition.name.full()).collect();
     Writer { rivals, ..Writer::new(types, Form::Stored) }.any(&types.root, "", 0).map(drop)
 }
 

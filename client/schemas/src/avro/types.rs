@@ -108,7 +108,7 @@ impl Types {
     pub(super) fn describe(&self, of: &Type) -> String {
         match &of.kind {
             Kind::Union(branches) => {
-                format!("[{}]", list(branches.iter().map(|it| self.label(it))))
+                format!("[{}]", list(branches.iter().map(|branch| self.label(branch))))
             }
             Kind::Named(id) => format!("{} {}", self[*id].body.word(), self[*id].name),
             kind => kind.word().into(),

@@ -151,7 +151,7 @@ pub(super) fn with_header(
 ) -> Result<Vec<u8>, Invalid> {
     let descriptor = FileDescriptorProto::default().descriptor();
     let mut file = DynamicMessage::decode(descriptor, encoded).map_err(malformed)?;
-    let names = dependencies.iter().map(|it| Value::String(it.name.clone()));
+    let names = dependencies.iter().map(|dependency| Value::String(dependency.name.clone()));
     let indexes = |modifier| {
         let matching = (0..).zip(dependencies).filter(|(_, it)| it.modifier == modifier);
         Value::List(matching.map(|(index, _)| Value::I32(index)).collect())

@@ -101,7 +101,7 @@ impl Converter {
         Ok(match value {
             Value::Message(message) => self.message(message, depth + 1)?,
             Value::List(items) => {
-                items.iter().map(|it| self.value(it, kind, depth)).collect::<Result<_, _>>()?
+                items.iter().map(|item| self.value(item, kind, depth)).collect::<Result<_, _>>()?
             }
             Value::Map(entries) => self.map(entries.iter().collect(), kind, depth)?,
             scalar_value => {

@@ -71,8 +71,10 @@ impl Linker<'_> {
         }
         let mut chain = vec![self.open(name)?];
         while let Some(file) = chain.pop() {
-            let Some(next) =
-                file.dependencies.iter().find(|it| !self.exports.contains_key(&it.name))
+            let Some(next) = file
+                .dependencies
+                .iter()
+                .find(|dependency| !self.exports.contains_key(&dependency.name))
             else {
                 self.link_import(&file)?;
                 continue;
@@ -115,13 +117,15 @@ impl Linker<'_> {
     /// An import was accepted before, and is never printed, so most of its options are ignored.
     fn link_import(&mut self, file: &File) -> Result<(), Invalid> {
         // The library visits the imports of each visible file.
-        let exports = file.dependencies.iter().filter_map(|it| self.exports.get(&it.name));
+        let exports =
+            file.dependencies.iter().filter_map(|dependency| self.exports.get(&dependency.name));
         self.size
             .add_tokens(TOKENS_PER_VISIBLE_FILE * exports.map(BTreeSet::len).sum::<usize>())?;
         let linked = self.pool.add_file_descriptor_proto(self.essential(file));
         linked.map_err(|error| malformed(format!("{}: {error}", file.name)))?;
-        let mut exports =
-            self.visible(file.dependencies.iter().filter(|it| it.modifier == Modifier::Public));
+        let mut exports = self.visible(
+            file.dependencies.iter().filter(|dependency| dependency.modifier == Modifier::Public),
+        );
         exports.insert(file.name.clone());
         self.exports.insert(file.name.clone(), exports);
         Ok(())

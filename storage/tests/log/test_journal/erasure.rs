@@ -16,7 +16,7 @@ fn files(machine: &Machine) -> Vec<Vec<u8>> {
     let entries = machine.disk.list(&dir).expect("the journal");
     entries
         .iter()
-        .map(|it| read_file(&machine.disk.any(), &dir.join(&it.name)).expect("a file"))
+        .map(|entry| read_file(&machine.disk.any(), &dir.join(&entry.name)).expect("a file"))
         .collect()
 }
 

@@ -104,14 +104,14 @@ impl Ledger {
             let value = letter
                 .headers
                 .iter()
-                .find(|it| it.key == format!("__dlq.errors.{name}"))?
+                .find(|header| header.key == format!("__dlq.errors.{name}"))?
                 .value
                 .as_ref()?;
             std::str::from_utf8(value).ok()?.parse::<i64>().ok()
         };
         let dead: BTreeSet<_> = dead_letters
             .iter()
-            .filter_map(|it| header(it, "partition").zip(header(it, "offset")))
+            .filter_map(|letter| header(letter, "partition").zip(header(letter, "offset")))
             .collect();
         let entries = self.0.lock();
         let mut decided = BTreeMap::new();

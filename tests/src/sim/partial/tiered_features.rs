@@ -148,11 +148,13 @@ impl<'a> Scene<'a> {
         let deleted = self.fill_trash().await?;
         self.upload().await?;
         self.press_until(victims, || self.has_offloaded()).await?;
-        let has_followed = || self.replicas().iter().all(|it| it.local_start > Offset::ZERO);
+        let has_followed =
+            || self.replicas().iter().all(|replica| replica.local_start > Offset::ZERO);
         self.until("all replicas have followed", has_followed).await?;
         sleep(4 * PROMPTLY).await;
         ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
-        let notices = self.stage.fleet.processes.iter().map(|it| it.broker().notices().all());
+        let notices =
+            self.stage.fleet.processes.iter().map(|process| process.broker().notices().all());
         let is_reported = notices.flatten().any(|notice| notice.text.contains("early"));
         ensure!(!is_reported, "an offload counts as a loss");
         Ok(())
@@ -338,7 +340,7 @@ impl<'a> Scene<'a> {
 
     async fn offload_all(&self) -> Result<()> {
         self.set("local.retention.ms", "1").await?;
-        let is_done = || self.replicas().iter().all(|it| it.local_start == it.end);
+        let is_done = || self.replicas().iter().all(|replica| replica.local_start == replica.end);
         self.until("the incremental segment is gone", is_done).await
     }
 
@@ -422,7 +424,7 @@ impl<'a> Scene<'a> {
     }
 
     fn has_offloaded(&self) -> bool {
-        self.replicas().iter().any(|it| it.local_start > Offset::ZERO)
+        self.replicas().iter().any(|replica| replica.local_start > Offset::ZERO)
     }
 
     fn remote(&self) -> RemoteLog {

@@ -82,12 +82,12 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
     let refusals = facts.content.expect("the facts").refusals;
     assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
     let id_of = |principal: &str| {
-        let refusal = refusals.iter().find(|it| it.client.principal == principal);
+        let refusal = refusals.iter().find(|refusal| refusal.client.principal == principal);
         refusal.map(|it| it.client.client_id.as_str())
     };
     assert_eq!(id_of("User:shipper"), Some("raw"), "strangers do not take its name");
-    assert!(refusals.iter().all(|it| it.client.client_id != "(others)"), "{refusals:#?}");
-    assert!(refusals.iter().all(|it| !it.is_configured_user));
+    assert!(refusals.iter().all(|refusal| refusal.client.client_id != "(others)"), "{refusals:#?}");
+    assert!(refusals.iter().all(|refusal| !refusal.is_configured_user));
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn a_failed_login_says_if_its_user_is_in_the_configuration() {
     with(&login(&logins, "PLAIN", "admin", "guess"), &["topic", "list"]);
     let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines::default());
     let refusals = facts.content.expect("the facts").refusals;
-    assert!(refusals.iter().any(|it| it.is_configured_user), "{refusals:#?}");
+    assert!(refusals.iter().any(|refusal| refusal.is_configured_user), "{refusals:#?}");
 }
 
 /// Asks for the metadata of a topic.
@@ -232,8 +232,9 @@ async fn a_group_has_backlogs_in_its_old_topic_and_in_a_partition_that_it_never_
     let backlogs = wait::until_slowly("an uncommitted partition", LIMIT, || {
         pipeline.produce("new -p 1", b"a line\n");
         let backlogs = raw.call(0, &DescribeBacklogs::default()).content?;
-        let facts =
-            backlogs.iter().map(|it| (&*it.topic, it.is_unassigned, it.uncommitted_lag > 0));
+        let facts = backlogs
+            .iter()
+            .map(|backlog| (&*backlog.topic, backlog.is_unassigned, backlog.uncommitted_lag > 0));
         facts.eq([("new", false, true), ("old", true, false)]).then_some(())
     });
     backlogs.expect("both backlogs");
@@ -268,10 +269,10 @@ async fn only_a_group_that_has_reached_an_open_transaction_is_blocked_by_it() {
     let mut raw = RawClient::connect(pipeline.0.address());
     let blocked = wait::until_slowly("two stalled groups", LIMIT, || {
         let mut backlogs = raw.call(0, &DescribeBacklogs::default()).content?;
-        backlogs.retain(|it| it.stalled_ms > 0);
+        backlogs.retain(|backlog| backlog.stalled_ms > 0);
         backlogs.sort_by(|a, b| a.group.cmp(&b.group));
         (backlogs.len() == 2)
-            .then(|| Vec::from_iter(backlogs.iter().map(|it| it.blocked_partition)))
+            .then(|| Vec::from_iter(backlogs.iter().map(|backlog| backlog.blocked_partition)))
     });
     assert_eq!(blocked.expect("their backlogs"), [None, Some(0)]);
 }

@@ -178,8 +178,10 @@ async fn a_letter_without_content_says_why() {
     queue.dead_letters(3).await;
     queue.set(&[DROP]).await.expect("it is valid");
     let letters = queue.dead_letters(4).await;
-    assert!(letters.iter().all(|it| it.key.is_none() && it.value.is_none()));
-    let reasons = letters.iter().map(|it| (header(it, "__dlq.errors.offset"), header(it, MISSING)));
+    assert!(letters.iter().all(|letter| letter.key.is_none() && letter.value.is_none()));
+    let reasons = letters
+        .iter()
+        .map(|letter| (header(letter, "__dlq.errors.offset"), header(letter, MISSING)));
     assert_eq!(
         Vec::from_iter(reasons),
         [

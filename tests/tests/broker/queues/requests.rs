@@ -165,7 +165,11 @@ async fn share_coordinators_are_found_by_their_keys() {
         .with_coordinator_keys(vec![text(&key), text("workers:0")]);
     let codes = |client: &mut RawClient, version| {
         Vec::from_iter(
-            client.call(version, &find).coordinators.iter().map(|it| code(it.error_code)),
+            client
+                .call(version, &find)
+                .coordinators
+                .iter()
+                .map(|coordinator| code(coordinator.error_code)),
         )
     };
     assert_eq!(codes(&mut client, 6), [ErrorCode::None, ErrorCode::InvalidRequest]);
@@ -181,7 +185,7 @@ async fn share_coordinators_are_found_by_their_keys() {
         .remove(0)
         .partitions
         .into_iter()
-        .map(|it| code(it.error_code));
+        .map(|partition| code(partition.error_code));
     assert_eq!(
         Vec::from_iter(results),
         [ErrorCode::None, ErrorCode::UnknownTopicOrPartition, ErrorCode::InvalidRequest]

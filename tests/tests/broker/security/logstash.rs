@@ -63,7 +63,8 @@ fn the_recipes_carry_an_event_with_and_without_security() {
     let examples = page(Path::new("docs/clients/logstash.md")).expect("the page");
     let blocks = Vec::from_iter(examples.iter().flat_map(kafka_blocks));
     let [output, input, secured_output, secured_input] = &blocks[..] else { panic!("{blocks:?}") };
-    let script = |part: &str| &examples.iter().find(|it| it.text.contains(part)).expect(part).text;
+    let script =
+        |part: &str| &examples.iter().find(|example| example.text.contains(part)).expect(part).text;
     let laptop = Laptop::with_free_ports();
     let dev = laptop.start("dev");
     laptop.run(script("topic create"));

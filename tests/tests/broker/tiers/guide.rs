@@ -37,7 +37,7 @@ impl Guide {
     fn run(&mut self, name: &str, laptop: &Laptop, broker: &str) -> String {
         let Example { text, prints, .. } = self.step(name);
         let output = laptop.shell(&format!("export SAPWOOD_BROKERS={broker}\n{text}"));
-        assert!(prints.iter().all(|it| output.contains(it)), "{name}: {prints:?}\n{output}");
+        assert!(prints.iter().all(|print| output.contains(print)), "{name}: {prints:?}\n{output}");
         output
     }
 

@@ -39,9 +39,9 @@ fn metadata_accounts_for_brokers_that_it_does_not_list() {
         let one = new!(metadata_request::MetadataRequestTopic { name: Some(topic("t")) });
         let topics =
             client.call(version, &new!(MetadataRequest { topics: Some(vec![one]) })).topics;
-        let partitions = topics[0].partitions.iter().map(|it| {
-            let code = ErrorCode::from_code(it.error_code).expect("a known error");
-            (code, it.leader_id.0, it.replica_nodes.len(), it.isr_nodes.len())
+        let partitions = topics[0].partitions.iter().map(|partition| {
+            let code = ErrorCode::from_code(partition.error_code).expect("a known error");
+            (code, partition.leader_id.0, partition.replica_nodes.len(), partition.isr_nodes.len())
         });
         partitions.collect::<Vec<_>>()
     };

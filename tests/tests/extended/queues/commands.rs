@@ -161,7 +161,7 @@ async fn a_new_queue_has_safe_defaults_and_shows_its_lag_before_the_first_worker
     assert!(queue.run("topic config get dead-mail retention.ms").contains("2592000000"));
     queue.post([Record::new(name("mail"), "job")]).await;
     let offsets = queue.client().admin().share_offsets("mail").await.expect("the offsets");
-    assert_eq!(Vec::from_iter(offsets.values().map(|it| it.lag)), [Some(1)]);
+    assert_eq!(Vec::from_iter(offsets.values().map(|offset| offset.lag)), [Some(1)]);
 }
 
 #[tokio::test]
@@ -238,7 +238,7 @@ async fn a_job_returns_to_the_partition_of_its_key() {
     ] {
         queue.replay(&format!("--from-start --partitioner {partitioner}"));
         let mut jobs = queue.jobs(12).await;
-        jobs.sort_by_key(|it| it.timestamp);
+        jobs.sort_by_key(|job| job.timestamp);
         let place = |value: &str| {
             let job = jobs[seen..].iter().find(|it| it.value.as_deref() == Some(value.as_bytes()));
             job.expect(value).partition.partition

@@ -30,9 +30,9 @@ async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
             (0..4).map(|index| partition(&name(TopicName::SHARE_GROUP_STATE), index)),
         );
         let extents = queue.client().admin().extents(&states).await.expect("the offsets");
-        extents
-            .values()
-            .any(|it| it.start > Some(Offset::ZERO) && it.start.map(Offset::next) == it.end)
+        extents.values().any(|extent| {
+            extent.start > Some(Offset::ZERO) && extent.start.map(Offset::next) == extent.end
+        })
     };
     wait::until_async("one snapshot", LIMIT, is_pruned).await.expect("the state topic is pruned");
     ada.decide(5..6, Verdict::Reject);

@@ -64,7 +64,8 @@ impl Scene {
         let request =
             ElectLeadersRequest::default().with_topic_partitions(None).with_timeout_ms(timeout_ms);
         let response = RawClient::connect(self.cluster.brokers[2].address()).call(2, &request);
-        let topic = response.replica_election_results.iter().find(|it| it.topic.as_str() == TOPIC);
+        let topic =
+            response.replica_election_results.iter().find(|result| result.topic.as_str() == TOPIC);
         code(topic.expect("the topic needs an election").partition_result[0].error_code)
     }
 

@@ -128,7 +128,7 @@ fn the_extensions_that_list_resources_leave_out_those_without_permission() {
     secured.assert_hides(&DescribeBacklogs::default());
     secured.assert_hides(&ListDeletedTopics {});
     let clients = secured.eve.call(0, &ListClients {}).content.expect("the clients");
-    assert!(clients.iter().all(|it| it.principal == "User:eve"), "{clients:?}");
+    assert!(clients.iter().all(|client| client.principal == "User:eve"), "{clients:?}");
     let topics = |client: &mut RawClient| {
         let facts = client.call(0, &DescribePipelines::default()).content.expect("the facts");
         (facts.topics.len(), facts.is_restricted)
@@ -179,7 +179,7 @@ fn a_request_for_the_writes_to_some_topics_gets_no_others() {
     let request =
         DescribePipelines { topics: ["logs", "missing", "logs"].map(String::from).into() };
     let facts = RawClient::connect(broker.address()).call(0, &request).content.expect("the facts");
-    assert_eq!(Vec::from_iter(facts.topics.iter().map(|it| it.topic.as_str())), ["logs"]);
+    assert_eq!(Vec::from_iter(facts.topics.iter().map(|topic| topic.topic.as_str())), ["logs"]);
 }
 
 #[test]

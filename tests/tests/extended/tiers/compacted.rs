@@ -97,8 +97,8 @@ fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
     let mut keys = Keys::new();
     let mut end = Offset::ZERO;
     // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller remote segment counts.
-    names.sort_by_key(|it| {
-        (it.remote_segment.first, it.remote_segment.end, it.remote_segment.bytes)
+    names.sort_by_key(|name| {
+        (name.remote_segment.first, name.remote_segment.end, name.remote_segment.bytes)
     });
     names.dedup_by_key(|it| {
         (it.remote_segment.epoch_range, it.remote_segment.first, it.remote_segment.end)

@@ -74,8 +74,11 @@ impl Log {
     pub(super) fn await_no_advice(&self, check: &str) {
         let is_gone = || {
             let findings = self.doctor();
-            let is_checked = findings.iter().any(|it| it["check"] == "object store of broker 1");
-            let complains = findings.iter().any(|it| it["check"] == check && it["verdict"] != "ok");
+            let is_checked =
+                findings.iter().any(|finding| finding["check"] == "object store of broker 1");
+            let complains = findings
+                .iter()
+                .any(|finding| finding["check"] == check && finding["verdict"] != "ok");
             (is_checked && !complains).then_some(())
         };
         let gone = wait::until_slowly(check, LIMIT, is_gone);

@@ -150,7 +150,7 @@ fn a_plan_compares_the_prices_with_and_without_a_store() {
     let printed = CmdOutput::by_sapwood(&Vec::from_iter(words.split(' '))).expect("it runs");
     let steps: Vec<Value> = serde_json::from_str(&printed.out).expect("JSON");
     let value = |quantity: &str| {
-        steps.iter().find(|it| it["quantity"] == quantity).expect(quantity)["value"].as_u64()
+        steps.iter().find(|step| step["quantity"] == quantity).expect(quantity)["value"].as_u64()
     };
     // (5 MB/s × 6 h + 3 GiB) × 1.25
     assert_eq!(value("disk_per_broker_with_store"), Some(139_026_531_840));

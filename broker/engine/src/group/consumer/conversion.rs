@@ -74,7 +74,8 @@ impl ConsumerGroup {
         if self.members.is_empty() || !self.is_all_classic() {
             return None;
         }
-        let classic = Vec::from_iter(self.members.values().filter_map(|it| it.classic.as_ref()));
+        let classic =
+            Vec::from_iter(self.members.values().filter_map(|member| member.classic.as_ref()));
         let is_settled = |id| {
             let current = self.current.get(id);
             current.is_some_and(|current| {

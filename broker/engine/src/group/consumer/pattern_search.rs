@@ -30,7 +30,9 @@ impl PatternSearch {
             Some((last, found)) => {
                 (BTreeSet::clone(found), image.topics().names_changed_since(last.topics()))
             }
-            None => (BTreeSet::new(), Vec::from_iter(image.topics().iter().map(|it| &it.name))),
+            None => {
+                (BTreeSet::new(), Vec::from_iter(image.topics().iter().map(|topic| &topic.name)))
+            }
         };
         for name in names {
             if image.topic(name).is_some() && is_match(name) {

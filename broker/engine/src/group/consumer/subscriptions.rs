@@ -74,7 +74,8 @@ impl Subscriptions {
     /// Returns the topics that any member subscribes to.
     pub(in crate::group) fn topics(&self) -> impl Iterator<Item = &TopicName> {
         let names = self.distinct().map(|(names, _)| names);
-        let matched = self.used_patterns().into_iter().filter_map(|it| self.patterns.get(it));
+        let matched =
+            self.used_patterns().into_iter().filter_map(|pattern| self.patterns.get(pattern));
         names.chain(matched).flat_map(|topics| topics.iter())
     }
 

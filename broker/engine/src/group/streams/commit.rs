@@ -27,7 +27,8 @@ impl StreamsGroup {
             let readers = self.readers();
             let is_owned = |task| epochs.get(&task).is_some_and(|since| *since <= epoch);
             request.topics.iter().all(|topic| {
-                let mut indexes = topic.partitions.iter().map(|it| it.partition.get());
+                let mut indexes =
+                    topic.partitions.iter().map(|partition| partition.partition.get());
                 let reader = readers.get(&*topic.name).copied();
                 reader.is_some_and(|id| indexes.all(|index| is_owned((id.clone(), index))))
             })

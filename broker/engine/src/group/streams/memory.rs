@@ -61,6 +61,6 @@ pub(super) fn reported_offsets(
 fn sorted_copy(sent: &[TaskOffset]) -> Vec<TaskOffset> {
     let copy = |it: &TaskOffset| TaskOffset { subtopology_id: text(&it.subtopology_id), ..*it };
     let mut copies = Vec::from_iter(sent.iter().map(copy));
-    copies.sort_by_key(|it| (it.subtopology_id.clone(), it.partition));
+    copies.sort_by_key(|copy| (copy.subtopology_id.clone(), copy.partition));
     copies
 }

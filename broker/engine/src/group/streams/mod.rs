@@ -131,7 +131,7 @@ impl StreamsGroup {
 
 fn tasks(ids: &[TaskIds]) -> BTreeSet<Task> {
     ids.iter()
-        .flat_map(|it| it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index)))
+        .flat_map(|id| id.partitions.iter().map(|index| (id.subtopology_id.clone(), *index)))
         .collect()
 }
 

@@ -52,7 +52,9 @@ impl Assembly {
         let mut reported = Reported::default();
         for BrokerReport { logs, coordinators, quiet, held, incremental_segments } in reports {
             this.check_missed_markers(image, &held);
-            reported.logs.extend(logs.into_iter().map(|it| ((it.partition, it.leader_epoch), it)));
+            reported
+                .logs
+                .extend(logs.into_iter().map(|log| ((log.partition, log.leader_epoch), log)));
             for it in coordinators {
                 reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
             }
@@ -73,7 +75,9 @@ impl Assembly {
             }
         }
         this.backup.records = image.to_records();
-        this.backup.records.retain(|it| !matches!(it, Record::RemoteLog(_) | Record::Backup(_)));
+        this.backup
+            .records
+            .retain(|record| !matches!(record, Record::RemoteLog(_) | Record::Backup(_)));
         this
     }
 

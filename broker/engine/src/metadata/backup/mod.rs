@@ -169,7 +169,7 @@ impl Backup {
         self.coordinators.put(&mut out);
         self.incremental_segments.put(&mut out);
         self.defaults.put(&mut out);
-        let features = self.records.iter().filter(|it| matches!(it, Record::Feature(_)));
+        let features = self.records.iter().filter(|record| matches!(record, Record::Feature(_)));
         let features = Image::default().apply(&Vec::from_iter(features.cloned()));
         framing::encode(&self.records, features.features().metadata_version(), &mut out);
         let checksum = crc32fast::hash(&out[CHECKED_FROM..]);

@@ -21,7 +21,7 @@ pub(in crate::api) fn subjects(call: &mut Call<'_>) -> Outcome {
     let deleted = call.query.flag("deleted");
     let deleted_only = call.query.flag("deletedOnly");
     let listed = by_subject(&versions).filter(|versions| {
-        let is_deleted = versions.iter().all(|it| it.is_deleted);
+        let is_deleted = versions.iter().all(|version| version.is_deleted);
         if deleted_only { is_deleted } else { deleted || !is_deleted }
     });
     let names = listed.map(|versions| &versions[0].place.subject);
@@ -33,7 +33,7 @@ pub(in crate::api) fn schemas(call: &mut Call<'_>) -> Outcome {
     let mut versions = selected(call, "");
     let deleted = call.query.flag("deleted");
     let latest_only = call.query.flag("latestOnly");
-    versions.retain(|it| deleted || !it.is_deleted);
+    versions.retain(|version| deleted || !version.is_deleted);
     let allowed = by_subject(&versions).filter(|it| call.access.may(GET, &it[0].place.subject));
     let listed = allowed.flat_map(|all| if latest_only { &all[all.len() - 1..] } else { all });
     reply::page(call.query, SCHEMAS_MAX, listed.map(|version| View::stored(version)))

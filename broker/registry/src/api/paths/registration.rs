@@ -124,8 +124,8 @@ impl<'a> Registration<'a> {
         let newest = self.live.last().map(|it| it.place.version);
         let number = if self.number < 0 { newest } else { Some(self.number).filter(|&it| it > 0) };
         let mut versions = self.live.clone();
-        versions.retain(|it| self.id.is_none_or(|id| id == it.id));
-        versions.retain(|it| number.is_none_or(|number| number == it.place.version));
+        versions.retain(|version| self.id.is_none_or(|id| id == version.id));
+        versions.retain(|version| number.is_none_or(|number| number == version.place.version));
         let config = &self.candidate.config;
         let adds_metadata = config.default_metadata.is_some() || config.override_metadata.is_some();
         let adds_rules = config.default_rule_set.is_some() || config.override_rule_set.is_some();

@@ -92,7 +92,7 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
         draft.delete_subject(&subject);
     }
     call.commit_regardless_of_size(draft)?;
-    reply::json(&versions.iter().map(|it| it.place.version).collect::<Vec<_>>())
+    reply::json(&versions.iter().map(|version| version.place.version).collect::<Vec<_>>())
 }
 
 /// Removes the soft deletion, the configuration and the mode of a subject whose last version is gone.

@@ -66,14 +66,15 @@ async fn values(
     requested: &AlterConfigsResource,
 ) -> Result<(ConfigResource, Vec<(Arc<str>, Option<Arc<str>>)>), ApiError> {
     let resource = resource(requested.resource_type, &requested.resource_name)?;
-    let values = requested.configs.iter().map(|it| (it.name.as_str(), it.value.as_deref()));
+    let values =
+        requested.configs.iter().map(|config| (config.name.as_str(), config.value.as_deref()));
     let set = values.clone().filter_map(|(key, value)| Some((key, value?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let grants = dead_letters::grants(permissions, &resource, values.clone())?;
     let values = values
         .filter(|(key, _)| !dead_letters::is_grant(&resource, key))
         .map(|(key, value)| (Arc::<str>::from(key), value.map(Arc::<str>::from)))
-        .chain(grants.into_iter().map(|it| (it.key, it.value)))
+        .chain(grants.into_iter().map(|grant| (grant.key, grant.value)))
         .collect();
     Ok((resource, values))
 }

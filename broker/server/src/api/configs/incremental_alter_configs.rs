@@ -78,14 +78,16 @@ async fn changes(
     requested: &AlterConfigsResource,
 ) -> Result<(ConfigResource, Vec<ConfigChange>), ApiError> {
     let resource = resource(requested.resource_type, &requested.resource_name)?;
-    let set =
-        requested.configs.iter().filter(|it| it.config_operation == ConfigOperation::Set.code());
+    let set = requested
+        .configs
+        .iter()
+        .filter(|config| config.config_operation == ConfigOperation::Set.code());
     let set = set.filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
     let mut changes = changes?;
     let grants = dead_letters::grants(permissions, &resource, changes.iter().map(key_value))?;
-    changes.retain(|it| !dead_letters::is_grant(&resource, &it.key));
+    changes.retain(|change| !dead_letters::is_grant(&resource, &change.key));
     changes.extend(grants);
     Ok((resource, changes))
 }

@@ -14,7 +14,8 @@ impl Handler for ChangeLink {
             let fence = if fence { " --fence" } else { "" };
             let force = if force { " --force" } else { "" };
             let change = format!("{action} {link}{fence}{force}");
-            let is_made = outcome.as_ref().is_ok_and(|checks| checks.iter().all(|it| it.passed));
+            let is_made =
+                outcome.as_ref().is_ok_and(|checks| checks.iter().all(|check| check.passed));
             from.broker.access.record_link_change(&from.client, &change, is_made);
         }
         outcome

@@ -10,10 +10,10 @@ impl Handler for DescribeBacklogs {
     async fn handle(self, from: Sender) -> Result<Vec<Backlog>, ApiError> {
         let mut backlogs = from.broker.backlogs().await;
         let wanted = BTreeSet::from_iter(&self.groups);
-        backlogs.retain(|it| {
-            (wanted.is_empty() || wanted.contains(&it.group))
-                && from.may_describe(ResourceType::Group, &it.group)
-                && from.may_describe(ResourceType::Topic, &it.topic)
+        backlogs.retain(|backlog| {
+            (wanted.is_empty() || wanted.contains(&backlog.group))
+                && from.may_describe(ResourceType::Group, &backlog.group)
+                && from.may_describe(ResourceType::Topic, &backlog.topic)
         });
         Ok(backlogs)
     }

@@ -21,7 +21,7 @@ impl Handler for ListClients {
             let may_name = |topic: &str| from.may_describe(ResourceType::Topic, topic);
             let mut clients = from.broker.access.clients.list(now, is_visible, may_name);
             let holders = add_memory_usage(&mut clients, from.broker.memory_pools());
-            clients.extend(holders.into_iter().filter(|it| is_visible(&it.principal)));
+            clients.extend(holders.into_iter().filter(|holder| is_visible(&holder.principal)));
             let locked_out = from.broker.access.refusals.locked_out(now);
             clients.extend(locked_out.filter(|it| is_visible(&it.principal)));
             clients
@@ -38,7 +38,7 @@ fn add_memory_usage(
 ) -> Vec<ClientActivity> {
     let memory_pools = memory_pools.list();
     let by_tenant: BTreeMap<&Tenant, &MemoryPool> =
-        memory_pools.iter().map(|it| (it.tenant(), it)).collect();
+        memory_pools.iter().map(|pool| (pool.tenant(), pool)).collect();
     let mut listed = BTreeSet::new();
     for client in clients {
         let Ok(address) = client.address.parse() else { continue };
@@ -47,7 +47,7 @@ fn add_memory_usage(
         client.memory_usage = memory_usage(memory_pool);
         listed.insert(tenant);
     }
-    let others = memory_pools.iter().filter(|it| !listed.contains(it.tenant()));
+    let others = memory_pools.iter().filter(|pool| !listed.contains(pool.tenant()));
     others.filter(|it| it.total() >= LISTED_BYTES_MIN).map(holder).collect()
 }
 

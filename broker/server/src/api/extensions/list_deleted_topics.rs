@@ -8,7 +8,7 @@ impl Handler for ListDeletedTopics {
     async fn handle(self, from: Sender) -> Result<Vec<DeletedTopic>, ApiError> {
         let mut topics = from.broker.partitions.deleted_topics();
         if !from.owns_trash() {
-            topics.retain(|it| from.may_delete(&it.name));
+            topics.retain(|topic| from.may_delete(&topic.name));
         }
         Ok(topics)
     }

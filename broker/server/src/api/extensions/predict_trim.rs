@@ -8,8 +8,8 @@ impl Handler for PredictTrim {
     async fn handle(mut self, from: Sender) -> Result<Vec<TrimEffect>, ApiError> {
         from.blocking(move |from| {
             let image = from.broker.image();
-            self.partitions.retain(|it| {
-                let topic = image.topics().by_id(TopicId(it.topic_id));
+            self.partitions.retain(|partition| {
+                let topic = image.topics().by_id(TopicId(partition.topic_id));
                 topic.is_some_and(|topic| from.may_delete(&topic.name))
             });
             from.broker.partitions.predict_trims(&self.partitions)

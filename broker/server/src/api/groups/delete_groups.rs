@@ -21,7 +21,8 @@ impl Api for DeleteGroupsRequest {
         let broker = Arc::clone(call.broker);
         call_coordinators(&call, groups, |replies| replies).then(|mut replies| async move {
             // A share group is deleted after its states at the share coordinators.
-            for reply in replies.iter_mut().filter(|it| it.error == ErrorCode::GroupDeletionFailed)
+            for reply in
+                replies.iter_mut().filter(|reply| reply.error == ErrorCode::GroupDeletionFailed)
             {
                 let group = reply.group.clone();
                 reply.error = match share::delete_states(&broker, &group, None).await {

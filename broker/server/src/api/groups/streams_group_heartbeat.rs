@@ -131,7 +131,7 @@ async fn create(
         let configs = topic
             .topic_configs
             .iter()
-            .map(|it| (it.key.as_str().into(), Some(it.value.as_str().into())));
+            .map(|config| (config.key.as_str().into(), Some(config.value.as_str().into())));
         Ok(NewTopic {
             partitions: topic.partitions,
             replication_factor: if topic.replication_factor > 0 {

@@ -49,7 +49,11 @@ impl Api for ShareAcknowledgeRequest {
             let mut results = exchange.settle(deadline).await;
             let mut responses = Vec::new();
             for topic in &request.topics {
-                for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
+                for index in topic
+                    .partitions
+                    .iter()
+                    .map(|partition| PartitionIndex(partition.partition_index))
+                {
                     results.entry((TopicId(topic.topic_id), index)).or_insert(Ok(()));
                 }
             }

@@ -56,7 +56,7 @@ impl Api for DeleteShareGroupOffsetsRequest {
                 let results: Vec<_> = request.topics.into_iter().map(result).collect();
                 let ids = results
                     .iter()
-                    .filter(|it| it.error_code == 0)
+                    .filter(|result| result.error_code == 0)
                     .map(|it| TopicId(it.topic_id))
                     .collect();
                 delete_states(&broker, &group, Some(ids)).await.map(|()| responses = results)

@@ -122,7 +122,9 @@ async fn fill_in(
 ) {
     let mut results: Vec<_> = topics
         .iter_mut()
-        .flat_map(|it| it.partitions.iter_mut().map(|result| (TopicId(it.topic_id), result)))
+        .flat_map(|topic| {
+            topic.partitions.iter_mut().map(|result| (TopicId(topic.topic_id), result))
+        })
         .collect();
     results.retain(|(topic, result)| {
         known.get(topic).is_some_and(|indexes| indexes.contains(&result.partition_index))
@@ -192,7 +194,7 @@ async fn log_ends(
             topic
                 .partitions
                 .iter()
-                .filter(|it| it.error_code == 0)
+                .filter(|partition| partition.error_code == 0)
                 .map(|it| ((id, it.partition_index), it.offset)),
         );
     }

@@ -70,7 +70,7 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
         return Ok(checks);
     }
     broker.controller.submit(FinishLink { link: version }).await??;
-    let losses = Vec::from_iter(checks.iter().filter(|it| it.is_forced).map(|it| &it.text));
+    let losses = Vec::from_iter(checks.iter().filter(|check| check.is_forced).map(|it| &it.text));
     info!(link, ?losses, "finished a link");
     Ok(checks)
 }

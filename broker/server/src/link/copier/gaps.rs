@@ -48,7 +48,7 @@ impl Copier {
         let entries =
             described.and_then(|all| all.into_iter().next().map_or(Ok(Vec::new()), |it| it.1));
         let entries = entries.map_err(|error| error.to_string())?;
-        let value = |key: &str| entries.iter().find(|it| it.name == key)?.value.as_deref();
+        let value = |key: &str| entries.iter().find(|entry| entry.name == key)?.value.as_deref();
         let is_compacted = value("cleanup.policy").is_none_or(|policy| policy.contains("compact"));
         Ok(is_compacted
             .then(|| value("delete.retention.ms").and_then(|it| it.parse().ok()).unwrap_or(0)))

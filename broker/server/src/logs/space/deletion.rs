@@ -179,7 +179,11 @@ impl Partitions {
         let image = self.image();
         let replica = NodeId(request.replica);
         if replica == ONLY_OFFLOADS {
-            return request.partitions.iter().filter_map(|it| self.offload_before(it)).collect();
+            return request
+                .partitions
+                .iter()
+                .filter_map(|partition| self.offload_before(partition))
+                .collect();
         }
         let free = |wanted: &NewStart| {
             let topic = image.topics().by_id(TopicId(wanted.topic_id))?;

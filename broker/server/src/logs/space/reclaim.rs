@@ -80,7 +80,8 @@ impl Partitions {
 
     /// Predicts what the trims free on this broker. Blocks.
     pub(crate) fn predict_trims(&self, trims: &[PlannedTrim]) -> Vec<TrimEffect> {
-        let trims = BTreeMap::from_iter(trims.iter().map(|it| ((it.topic_id, it.partition), it)));
+        let trims =
+            BTreeMap::from_iter(trims.iter().map(|trim| ((trim.topic_id, trim.partition), trim)));
         let mut by_dir = BTreeMap::<LogDirId, Vec<Prediction>>::new();
         for (log_dir, prediction) in trims.values().filter_map(|trim| self.predict_removal(trim)) {
             by_dir.entry(log_dir).or_default().push(prediction);
@@ -124,7 +125,7 @@ impl Partitions {
             return None;
         }
         let dir = &self.dirs[log_dir].store;
-        let removed: i64 = predictions.iter().map(|it| it.effect.freed_bytes).sum();
+        let removed: i64 = predictions.iter().map(|prediction| prediction.effect.freed_bytes).sum();
         let mut free = dir.disk().free_bytes(dir.path()).ok()? + removed.unsigned_abs();
         let wanted = self.free_bytes_min();
         while free < wanted.saturating_add(wanted / 4) {

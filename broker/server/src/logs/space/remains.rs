@@ -77,7 +77,8 @@ impl Partitions {
             let id = hosted.topic_id;
             let path = store.path().join(Folder::Partition(hosted.id.clone()).name());
             let Ok(files) = store.disk().list(&path) else { continue };
-            let infos = files.iter().filter_map(|it| store.disk().info(&path.join(&it.name)).ok());
+            let infos =
+                files.iter().filter_map(|file| store.disk().info(&path.join(&file.name)).ok());
             let bytes = infos.map(|it| it.len).sum();
             let written = hosted.retired_bytes().unwrap_or(bytes);
             let headroom = DiskUsage { bytes, inodes: files.len() as u64 + 1, written };

@@ -340,7 +340,10 @@ async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
         served.begin(1_000_000, 60_000).await;
     }
     tokio::time::sleep(SHORT).await;
-    assert_eq!(memory_pools.iter().filter(|it| it.held(MemoryCategory::Requests) > 0).count(), 1);
+    assert_eq!(
+        memory_pools.iter().filter(|pool| pool.held(MemoryCategory::Requests) > 0).count(),
+        1
+    );
 
     let started = Instant::now();
     let mut honest = echo_at_cost_of(&memory_pools[0]);

@@ -22,8 +22,11 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
         let check = format!("share group {group}");
         let queues = admin.queues(group).await;
         findings.extend(queues.error.iter().map(|error| Finding::failed(&check, error)));
-        let obstacles =
-            queues.partitions.values().flat_map(|it| &it.records).flat_map(|it| &it.obstacles);
+        let obstacles = queues
+            .partitions
+            .values()
+            .flat_map(|partition| &partition.records)
+            .flat_map(|it| &it.obstacles);
         let advice =
             format!("`{}` shows the partitions", command_line("sapwood group describe", group, ""));
         findings.extend(

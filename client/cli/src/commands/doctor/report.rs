@@ -16,8 +16,9 @@ const UNBROKEN_SPACE: &str = "\u{a0}";
 /// Renders findings, which must be sorted with the worst first.
 pub(super) fn render(findings: &[Finding], width: usize) -> String {
     let width = width.min(WIDTH_MAX);
-    let (passed, notable): (Vec<_>, Vec<_>) =
-        findings.iter().partition(|it| it.verdict == CheckStatus::Ok && it.advice.is_none());
+    let (passed, notable): (Vec<_>, Vec<_>) = findings
+        .iter()
+        .partition(|finding| finding.verdict == CheckStatus::Ok && finding.advice.is_none());
     let paragraphs = notable.into_iter().map(paragraph).chain(passed_checks(&passed));
     let mut blocks = vec![wrap(&headline(findings), width, 0)];
     blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(UNBROKEN_SPACE, " ")));
@@ -25,12 +26,12 @@ pub(super) fn render(findings: &[Finding], width: usize) -> String {
 }
 
 fn headline(findings: &[Finding]) -> String {
-    let count = |verdict| findings.iter().filter(|it| it.verdict == verdict).count();
+    let count = |verdict| findings.iter().filter(|finding| finding.verdict == verdict).count();
     let problems = counted(count(CheckStatus::Error), "problem");
     let warnings = counted(count(CheckStatus::Warning), "warning");
     let (tone, verdict, rest) =
-        match (count(CheckStatus::Error), findings.iter().find(|it| is_summary(it))) {
-            (0, summary) if findings.iter().any(|it| it.check == RIGHTS) => {
+        match (count(CheckStatus::Error), findings.iter().find(|finding| is_summary(finding))) {
+            (0, summary) if findings.iter().any(|finding| finding.check == RIGHTS) => {
                 let rest =
                     summary.map_or_else(|| format!("Found {warnings}."), |it| it.detail.clone());
                 (Tone::Warning, "You may check only a part of the cluster.", rest)

@@ -198,7 +198,8 @@ impl Lag {
                 all.add(line);
                 topics.entry(line.partition.topic.clone()).or_default().add(line);
             }
-            let own: Vec<&Backlog> = backlogs.iter().filter(|it| it.group == name).collect();
+            let own: Vec<&Backlog> =
+                backlogs.iter().filter(|backlog| backlog.group == name).collect();
             let worst = Backlog::worst(own.iter().copied());
             if self.topics {
                 for (topic, sum) in topics {

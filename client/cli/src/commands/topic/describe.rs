@@ -172,7 +172,7 @@ impl Describe {
             OutputFormat::Table => BTreeMap::new(),
             _ => last_stable(admin, extents.keys()).await?,
         };
-        let written = on_leaders.values().filter_map(|it| Some(it.traffic?.bytes_in)).sum();
+        let written = on_leaders.values().filter_map(|leader| Some(leader.traffic?.bytes_in)).sum();
         let mut listing = Listing::new(columns);
         for partition in &topic.partitions {
             let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };

@@ -124,7 +124,8 @@ pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Off
     let mut all = Vec::new();
     for groups in groups.chunks(50) {
         let fetched =
-            join_all(groups.iter().map(|it| admin.positions(&it.group, it.is_share()))).await;
+            join_all(groups.iter().map(|group| admin.positions(&group.group, group.is_share())))
+                .await;
         for (listed, offsets) in groups.iter().zip(fetched) {
             let offsets = offsets.unwrap_or_default().into_iter();
             all.extend(offsets.filter_map(|(of, it)| Some((listed.group.clone(), of, it?.offset))));

@@ -59,7 +59,7 @@ impl Forecast {
 
     /// Says what the trim would free.
     pub(super) fn prediction(&self) -> String {
-        let freed = sum(self.effects.values().map(|it| it.freed_bytes));
+        let freed = sum(self.effects.values().map(|effect| effect.freed_bytes));
         format!("would free {}{}", amount(freed, &self.effects), remainder(freed, &self.effects))
     }
 
@@ -70,7 +70,7 @@ impl Forecast {
         trimmed: &BTreeSet<TopicPartition>,
     ) -> Option<String> {
         self.partitions.retain(|_, of| trimmed.contains(of));
-        let pending = |effects: &Effects| sum(effects.values().map(|it| it.freed_bytes));
+        let pending = |effects: &Effects| sum(effects.values().map(|effect| effect.freed_bytes));
         let mut now = self.ask(admin).await?;
         let wait = async {
             while pending(&now) > 0 {
@@ -99,7 +99,7 @@ fn sum(bytes: impl Iterator<Item = i64>) -> u64 {
 fn amount(freed: u64, effects: &Effects) -> String {
     match freed {
         0 => "no disk space".into(),
-        _ if effects.values().any(|it| it.is_delayed) => {
+        _ if effects.values().any(|effect| effect.is_delayed) => {
             format!("{} on all brokers (the files go after file.delete.delay.ms)", size(freed))
         }
         _ => format!("{} on all brokers", size(freed)),

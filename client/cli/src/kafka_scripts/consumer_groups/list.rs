@@ -51,7 +51,8 @@ impl Call<'_> {
         }
         let states = choice(self.parsed.value(STATE)?, valid, "state")?;
         let groups = self.consumer_groups(output).await.map_err(JavaException::in_execution)?;
-        let rows = groups.into_iter().map(|it| vec![it.group, it.state.unwrap_or_default()]);
+        let rows =
+            groups.into_iter().map(|group| vec![group.group, group.state.unwrap_or_default()]);
         let rows =
             rows.filter(|row| states.is_empty() || states.contains(&row[1].as_str())).collect();
         let layout = [("GROUP", Width::AtLeast(15)), ("STATE", Width::Fixed(0))];

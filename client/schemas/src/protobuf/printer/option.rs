@@ -49,7 +49,9 @@ impl<'a> Setting<'a> {
 /// Returns the items of a list, the sorted entries of a map, or else the value itself.
 fn items(value: &Value) -> Vec<Content<'_>> {
     match value {
-        Value::List(items) => items.iter().map(|it| Content::Value(Cow::Borrowed(it))).collect(),
+        Value::List(items) => {
+            items.iter().map(|item| Content::Value(Cow::Borrowed(item))).collect()
+        }
         Value::Map(entries) => {
             let mut entries: Vec<_> = entries.iter().collect();
             entries.sort_by_key(|(key, _)| *key);

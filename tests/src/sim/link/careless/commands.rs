@@ -48,7 +48,7 @@ impl Run {
         let admin = client::admin::Admin::new(self.here.world.cluster(0));
         let outcome = Box::pin(admin.change_link(change)).await;
         let shown = outcome.as_ref().map(|checks| {
-            Vec::from_iter(checks.iter().map(|it| &it.text).filter(|it| !it.is_empty()))
+            Vec::from_iter(checks.iter().map(|check| &check.text).filter(|it| !it.is_empty()))
         });
         self.note(format!(
             "{action}, force={force}, from {before:?} to {:?}: {shown:?}",

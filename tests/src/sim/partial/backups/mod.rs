@@ -275,7 +275,8 @@ impl Scene<'_> {
         if self.watch(EVENTUALLY, is_met).await? {
             return Ok(());
         }
-        let states = Vec::from_iter(self.sites.iter().map(|it| (it.writes(), &it.audit.counts)));
+        let states =
+            Vec::from_iter(self.sites.iter().map(|site| (site.writes(), &site.audit.counts)));
         bail!(
             "the remote segment waits in vain until {what}; the writes and the backups are {states:?}"
         )

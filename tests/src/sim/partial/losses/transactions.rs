@@ -90,7 +90,7 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
         applications.push(Application::start(stage, format!("app{number}")).await?);
     }
     for round in 0..stage.rng.random_range(1..=2) {
-        for application in applications.iter_mut().filter(|it| !it.is_open) {
+        for application in applications.iter_mut().filter(|application| !application.is_open) {
             application.write(&name).await;
         }
         name = Box::pin(pass_through_trash(stage, &mut applications, name, round)).await?;
@@ -105,7 +105,8 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     for application in &mut applications {
         application.end(stage.rng.random()).await;
     }
-    let written = BTreeSet::from_iter(applications.into_iter().flat_map(|it| it.written));
+    let written =
+        BTreeSet::from_iter(applications.into_iter().flat_map(|application| application.written));
     let found = read(stage, &name).await?;
     let witnessed = read(stage, WITNESS).await?;
     let committed = &witnessed & &written;

@@ -136,7 +136,7 @@ impl Queue {
         loop {
             sleep(Duration::from_secs(1)).await;
             let offsets = self.admin.share_offsets(GROUP).await?;
-            let lag: Option<i64> = offsets.values().map(|it| it.lag).sum();
+            let lag: Option<i64> = offsets.values().map(|offset| offset.lag).sum();
             if lag == Some(self.plan.has_delays.into()) {
                 return Ok(());
             }

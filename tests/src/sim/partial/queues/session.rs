@@ -181,7 +181,7 @@ impl Session {
         let response = connection.call(&request).await?;
         ensure!(response.error_code == 0, "the verdicts fail with {}", response.error_code);
         let stored = response.responses.iter().flat_map(|topic| {
-            let stored = topic.partitions.iter().filter(|it| it.error_code == 0);
+            let stored = topic.partitions.iter().filter(|partition| partition.error_code == 0);
             stored.map(|it| Place { topic: topic.topic_id, index: it.partition_index })
         });
         Ok(Answer { leases: Vec::new(), stored: stored.collect() })
@@ -195,8 +195,8 @@ impl Session {
                 jobs.extend(number_in(&record.headers).map(|job| (record.offset.get(), job)));
             }
         }
-        let acquired = fetched.acquired_records.iter().flat_map(|it| {
-            (it.first_offset..=it.last_offset).map(|offset| (offset, it.delivery_count))
+        let acquired = fetched.acquired_records.iter().flat_map(|record| {
+            (record.first_offset..=record.last_offset).map(|offset| (offset, record.delivery_count))
         });
         let lease = |(offset, count)| {
             let job = *jobs.get(&offset).context("an acquired record is missing")?;

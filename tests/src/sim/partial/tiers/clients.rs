@@ -99,7 +99,7 @@ impl Client {
         self.ledger
             .book()
             .uncommitted
-            .extend(marks.iter().map(|it| (*it, Uncommitted::Unverified)));
+            .extend(marks.iter().map(|mark| (*mark, Uncommitted::Unverified)));
         let is_committed = succeeds(producer.commit_transaction()).await;
         if is_committed {
             self.ledger.book().uncommitted.retain(|mark, _| !marks.contains(mark));

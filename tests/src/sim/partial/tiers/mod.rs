@@ -231,7 +231,7 @@ impl<'a> Scene<'a> {
 
     /// Returns whether a replica of a tiered topic has records on its disk.
     fn has_incremental_segments(&self) -> bool {
-        let tiered = self.ledgers().into_iter().filter(|it| it.kind != Kind::BackedUp);
+        let tiered = self.ledgers().into_iter().filter(|ledger| ledger.kind != Kind::BackedUp);
         let mut replicas = tiered.flat_map(|ledger| running_replicas(self.stage, &ledger));
         replicas.any(|replica| replica.offsets.local_start < replica.offsets.end)
     }

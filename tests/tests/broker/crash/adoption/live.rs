@@ -118,7 +118,8 @@ pub(super) fn go_back(kafka: &KafkaRelease, nodes: &[Properties], release: &str)
         let mut words = output.out.split(['/', ' ', '\n']);
         words.find(|word| word.contains(".checkpoint")).expect("a snapshot").to_owned()
     };
-    let mut released: Vec<_> = nodes.iter().map(|it| (snapshot_name(it), it.clone())).collect();
+    let mut released: Vec<_> =
+        nodes.iter().map(|node| (snapshot_name(node), node.clone())).collect();
     released.sort_by(|(one, _), (other, _)| other.cmp(one));
     let latest_first: Vec<Properties> = released.into_iter().map(|(_, node)| node).collect();
     latest_first.chunks(2).flat_map(|majority| start_kafka(kafka, majority)).collect()

@@ -115,6 +115,7 @@ impl Side {
     fn committed(&self, group: &str, topic: &str) -> Option<i64> {
         let described = super::migration::json(&self.0, &format!("group describe {group}"))?;
         let partitions = described[0]["partitions"].as_array()?;
-        partitions.iter().find(|it| it["topic"] == topic)?["committed_offset"].as_i64()
+        partitions.iter().find(|partition| partition["topic"] == topic)?["committed_offset"]
+            .as_i64()
     }
 }

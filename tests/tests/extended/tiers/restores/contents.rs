@@ -33,7 +33,7 @@ fn describe(cluster: &Cluster) -> Value {
     records.sort_unstable();
     let group = json_of(cluster, "group describe readers");
     let partitions = group[0]["partitions"].as_array().expect("the group's partitions");
-    let offsets = Vec::from_iter(partitions.iter().map(|it| &it["committed_offset"]));
+    let offsets = Vec::from_iter(partitions.iter().map(|partition| &partition["committed_offset"]));
     let export = run(cluster, "cluster export");
     // The number of replicas depends on that of the brokers.
     let settings = Vec::from_iter(export.lines().filter(|line| !line.contains("replicas:")));

@@ -133,7 +133,9 @@ impl Attempt {
     /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns whether there were any.
     pub(super) fn release_records(&mut self) -> bool {
         let mut had_records = false;
-        for records in self.results.iter_mut().filter_map(|it| it.outcome.as_deref_mut().ok()) {
+        for records in
+            self.results.iter_mut().filter_map(|result| result.outcome.as_deref_mut().ok())
+        {
             if records.memory.take().is_some_and(|memory| memory.bytes() > 0) {
                 had_records = true;
                 records.bytes = Bytes::new();

@@ -283,7 +283,8 @@ impl FetchContext {
         };
         let AttemptState { pass, results, pauses, has_revoked, .. } = visits;
         self.broker.metrics.totals.fetch_visits.add(results.len() as u64);
-        let needs_store = pass.is_empty() && results.iter().any(|it| it.arrival().is_some());
+        let needs_store =
+            pass.is_empty() && results.iter().any(|result| result.arrival().is_some());
         Attempt {
             results,
             pass: pass_id,

@@ -143,7 +143,9 @@ fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option
     let partitions = &mut exchange.session.state.lock().partitions;
     let mut added = Vec::new();
     for topic in &request.topics {
-        for index in topic.partitions.iter().map(|it| PartitionIndex(it.partition_index)) {
+        for index in
+            topic.partitions.iter().map(|partition| PartitionIndex(partition.partition_index))
+        {
             let place = (TopicId(topic.topic_id), index);
             let is_fetched = &mut partitions.entry(place).or_default().is_fetched;
             if !std::mem::replace(is_fetched, true) {
@@ -230,11 +232,11 @@ fn response(
             }
         }
     });
-    let endpoints = endpoints.into_iter().map(|it| {
+    let endpoints = endpoints.into_iter().map(|endpoint| {
         NodeEndpoint::default()
-            .with_node_id(it.node_id.into())
-            .with_host(it.host)
-            .with_port(it.port)
+            .with_node_id(endpoint.node_id.into())
+            .with_host(endpoint.host)
+            .with_port(endpoint.port)
     });
     let topic = |id, partitions| {
         ShareFetchableTopicResponse::default().with_topic_id(id).with_partitions(partitions)
@@ -269,7 +271,7 @@ fn reserve(
 ) -> ShareFetchResponse {
     let Some(meter) = meter else { return response };
     let size = |topic: &ShareFetchableTopicResponse| {
-        topic.partitions.iter().flat_map(|it| &it.records).map(Bytes::len).sum()
+        topic.partitions.iter().flat_map(|partition| &partition.records).map(Bytes::len).sum()
     };
     meter.charge_topics(
         QuotaKey::Fetched,

@@ -246,7 +246,8 @@ mod tests {
                 batch.build(Offset(*offset)).expect("it has a record")
             };
             let batches: Vec<RecordBatch> = offsets.iter().map(batch).collect();
-            let mut object = Vec::from_iter(batches.iter().flat_map(|it| it.bytes().to_vec()));
+            let mut object =
+                Vec::from_iter(batches.iter().flat_map(|batch| batch.bytes().to_vec()));
             let remote_segment = RemoteSegment {
                 epoch_range: EpochRangeId { epoch: LeaderEpoch(0), number: 0 },
                 first: Offset::ZERO,
@@ -285,7 +286,7 @@ mod tests {
                         let batches = chunk.copy(&plan).batches;
                         return Ok(batches
                             .iter()
-                            .map(|it| it.header().base_offset.get())
+                            .map(|batch| batch.header().base_offset.get())
                             .collect());
                     }
                     Err(NotRead::Failed(code)) => return Err(code),

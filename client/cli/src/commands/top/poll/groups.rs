@@ -73,12 +73,14 @@ impl Group {
 
     /// Returns the backlog in one topic, or the worst of all.
     pub(crate) fn backlog(&self, topic: Option<&str>) -> Option<Backlog> {
-        Backlog::worst(self.backlogs.iter().filter(|it| topic.is_none_or(|name| it.topic == name)))
+        Backlog::worst(
+            self.backlogs.iter().filter(|backlog| topic.is_none_or(|name| backlog.topic == name)),
+        )
     }
 
     pub(crate) fn topics(&self) -> BTreeSet<&str> {
         let counted = self.count.iter().flat_map(|count| count.lags.keys().map(TopicName::as_str));
-        counted.chain(self.backlogs.iter().map(|it| it.topic.as_str())).collect()
+        counted.chain(self.backlogs.iter().map(|backlog| backlog.topic.as_str())).collect()
     }
 
     pub(crate) fn member_count(&self) -> Option<i64> {
@@ -132,7 +134,7 @@ impl Meter {
             (
                 interest.open_group.as_ref() != Some(name),
                 !interest.groups.contains(name),
-                group.backlogs.iter().all(|it| it.age_ms.is_none()),
+                group.backlogs.iter().all(|backlog| backlog.age_ms.is_none()),
                 self.counts.get(name).map(|count| count.round),
             )
         });

@@ -53,7 +53,7 @@ fn topics(facts: &Facts, subject: &Item) -> Vec<Row> {
         _ => {
             let listed = facts.partitions.all.iter().map(|it| it.id.topic.as_str());
             // Brokers remember the traffic of a deleted topic for a while.
-            let busy = facts.clients.topics.values().filter(|it| traffic([*it]) != [0, 0]);
+            let busy = facts.clients.topics.values().filter(|topic| traffic([*topic]) != [0, 0]);
             listed.chain(busy.map(TopicActivity::name)).collect()
         }
     };
@@ -66,7 +66,7 @@ fn topic(facts: &Facts, name: &str, activity: Option<&TopicActivity>) -> Row {
     let total = |figure: fn(&Partition) -> Option<i64>| {
         partitions.iter().filter_map(figure).reduce(i64::saturating_add)
     };
-    let worst = partitions.iter().filter_map(|it| it.condition).min();
+    let worst = partitions.iter().filter_map(|partition| partition.condition).min();
     let [written, read] = traffic(activity).map(Value::Bytes);
     let figures = [
         if partitions.is_empty() { Value::Unknown } else { condition(worst) },

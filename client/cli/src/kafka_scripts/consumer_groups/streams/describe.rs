@@ -142,11 +142,11 @@ fn tasks(prefix: &str, all: &Assignment) -> String {
         ("WARMUP", &all.warmup_tasks),
     ];
     let roles = roles.into_iter().filter(|(_, tasks)| !tasks.is_empty()).map(|(role, tasks)| {
-        let tasks = tasks.iter().map(|it| {
+        let tasks = tasks.iter().map(|task| {
             format!(
                 "{}:[{}]; ",
-                &*it.subtopology_id,
-                Vec::from_iter(it.partitions.iter().map(i32::to_string)).join(",")
+                &*task.subtopology_id,
+                Vec::from_iter(task.partitions.iter().map(i32::to_string)).join(",")
             )
         });
         format!("{prefix}{role}: {}", Vec::from_iter(tasks).concat())
