@@ -19,7 +19,7 @@ use crate::engine::{Plan, Reading, Subscription};
 /// The maximum number of records per poll.
 const POLL_RECORDS: usize = 10_000;
 
-/// The arguments.
+/// The arguments of `sapwood bench consume`.
 #[derive(Debug, Args)]
 pub(super) struct Consume {
     /// The topic

@@ -12,7 +12,7 @@ use super::topic::TopicArgs;
 use crate::engine::{Plan, Writing};
 use crate::quantity::Rate;
 
-/// The arguments.
+/// The arguments of `sapwood bench produce`.
 #[derive(Debug, Args)]
 pub(super) struct Produce {
     /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed rate, latency is measured from each

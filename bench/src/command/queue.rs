@@ -16,7 +16,7 @@ use super::session::{Session, run_id};
 use super::topic::require;
 use crate::queue::{Count, Drain, Progress, Workers};
 
-/// The arguments.
+/// The arguments of `sapwood bench queue`.
 #[derive(Debug, Args)]
 pub(super) struct Queue {
     /// The topic

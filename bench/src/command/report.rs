@@ -10,7 +10,7 @@ use super::outputs::write;
 use crate::report::{Page, html, markdown, svg};
 use crate::result::StoredResult;
 
-/// The arguments.
+/// The arguments of `sapwood bench report`.
 #[derive(Debug, Args)]
 pub(super) struct Report {
     /// The result, written by `--json` or by OpenMessaging's benchmark

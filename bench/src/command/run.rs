@@ -30,7 +30,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A backlog counts as drained when at most this many records are left.
 const BACKLOG_LEFT: f64 = 1000.0;
 
-/// The arguments.
+/// The arguments of `sapwood bench run`.
 #[derive(Debug, Args)]
 pub(super) struct Run {
     /// The workload file

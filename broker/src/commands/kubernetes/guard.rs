@@ -24,7 +24,7 @@ const LEASE_DURATION: SignedDuration = SignedDuration::from_secs(45);
 /// The one check of `--can-stop` that may fail. The others also apply to a broker that is down, whose controller may still vote.
 const IS_RUNNING: &str = "the broker is running";
 
-/// The arguments.
+/// The arguments of `sapwood kubernetes guard`.
 #[derive(Debug, Args)]
 pub struct Guard {
     /// Port to listen on

@@ -13,7 +13,7 @@ use super::{POLL_INTERVAL, node_id};
 
 const CLIENT_MEMORY_KEY: &str = "client.memory.max.bytes";
 
-/// The arguments.
+/// The arguments of `sapwood kubernetes prepare`.
 #[derive(Debug, Args)]
 pub struct Prepare {
     /// Name of this pod, which replaces %{pod} in the template

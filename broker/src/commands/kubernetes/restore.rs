@@ -11,7 +11,7 @@ use cli::Failure;
 use super::cluster::Cluster;
 use crate::migration::Restore;
 
-/// The arguments.
+/// The arguments of `sapwood kubernetes restore`.
 #[derive(Debug, Args)]
 pub struct RestoreVolume {
     #[command(flatten)]

@@ -19,7 +19,7 @@ pub enum Client {
     List(List),
 }
 
-/// The arguments.
+/// The arguments of `sapwood client list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Only the clients of this topic, and their traffic with it

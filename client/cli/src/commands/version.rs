@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page};
 
-/// The arguments.
+/// The arguments of `sapwood version`.
 #[derive(Debug, Args)]
 pub struct Version {
     /// Also show the API versions that the cluster's brokers support

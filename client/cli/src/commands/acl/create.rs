@@ -13,7 +13,7 @@ use crate::commands::queue::DEAD_LETTER_PREFIX;
 use crate::failure::{Failure, Outcome};
 use crate::output::OutputArgs;
 
-/// The arguments.
+/// The arguments of `sapwood acl create`.
 #[derive(Debug, Args)]
 pub struct Create {
     /// User to allow; User:* for all users

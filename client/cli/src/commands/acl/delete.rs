@@ -13,7 +13,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 
-/// The arguments.
+/// The arguments of `sapwood acl delete`.
 #[derive(Debug, Args)]
 pub struct Delete {
     /// Only entries for this user

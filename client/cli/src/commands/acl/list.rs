@@ -11,7 +11,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 
-/// The arguments.
+/// The arguments of `sapwood acl list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Only entries for this user

@@ -13,7 +13,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood cluster api-versions`.
 #[derive(Debug, Args)]
 pub struct ApiVersions {
     /// Only these brokers

@@ -14,7 +14,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood cluster brokers`.
 #[derive(Debug, Args)]
 pub struct Brokers {
     #[command(flatten)]

@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
 use crate::watch::WatchArgs;
 
-/// The arguments.
+/// The arguments of `sapwood cluster health`.
 #[derive(Debug, Args)]
 pub struct Health {
     #[command(flatten)]

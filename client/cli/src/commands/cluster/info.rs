@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{OutputArgs, Page};
 
-/// The arguments.
+/// The arguments of `sapwood cluster info`.
 #[derive(Debug, Args)]
 pub struct Info {
     #[command(flatten)]

@@ -8,7 +8,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood cluster logdirs`.
 #[derive(Debug, Args)]
 pub struct Logdirs {
     /// Only these brokers

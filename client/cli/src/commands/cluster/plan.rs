@@ -44,7 +44,7 @@ const CHECKPOINT_WRITES_PER_SECOND: f64 = 4.0 / CHECKPOINT_SECONDS;
 /// The largest write that cloud volumes count as one operation.
 const WRITE_BYTES: f64 = 256.0 * 1024.0;
 
-/// The arguments.
+/// The arguments of `sapwood cluster plan`.
 #[derive(Debug, Args)]
 pub struct Plan {
     /// Records that producers write per second, such as 5000 or 1.5M

@@ -11,7 +11,7 @@ use crate::clock;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, Page};
 
-/// The arguments.
+/// The arguments of `sapwood cluster quorum`.
 #[derive(Debug, Args)]
 pub struct Quorum {
     /// Controllers to query instead of brokers, by the address of their controller listener

@@ -27,7 +27,7 @@ use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
 use finding::{CheckStatus, Finding, RIGHTS};
 
-/// The arguments.
+/// The arguments of `sapwood doctor`.
 #[derive(Debug, Args)]
 pub struct Doctor {
     /// Data directory of a broker on this machine; checks that it is writable and measures its sync time

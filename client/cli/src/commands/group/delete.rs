@@ -12,7 +12,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 
-/// The arguments.
+/// The arguments of `sapwood group delete`.
 #[derive(Debug, Args)]
 pub struct Delete {
     /// Ids of the groups

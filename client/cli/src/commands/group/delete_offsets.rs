@@ -16,7 +16,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 
-/// The arguments.
+/// The arguments of `sapwood group delete-offsets`.
 #[derive(Debug, Args)]
 pub struct DeleteOffsets {
     /// Id of the group

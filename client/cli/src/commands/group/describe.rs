@@ -13,7 +13,7 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs, Page};
 use protocol::ids::TopicPartition;
 
-/// The arguments.
+/// The arguments of `sapwood group describe`.
 #[derive(Debug, Args)]
 pub struct Describe {
     /// Ids of the groups

@@ -19,7 +19,7 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, counted};
 use crate::watch::WatchArgs;
 
-/// The arguments.
+/// The arguments of `sapwood group lag`.
 #[derive(Debug, Args)]
 pub struct Lag {
     /// Ids of the groups [default: all groups]

@@ -9,7 +9,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood group list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Only groups whose id matches this regular expression

@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, counted};
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood group seek`.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("target").required(true).args(["to", "shift", "to_group", "to_file"]))]
 pub struct Seek {

@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood link create`.
 #[derive(Debug, Args)]
 pub struct Create {
     /// Name of the new link

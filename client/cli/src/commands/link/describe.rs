@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted};
 use crate::watch::WatchArgs;
 
-/// The arguments.
+/// The arguments of `sapwood link describe`.
 #[derive(Debug, Args)]
 pub struct Describe {
     /// Name of the link

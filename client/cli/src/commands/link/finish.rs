@@ -11,7 +11,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood link finish`.
 #[derive(Debug, Args)]
 pub struct Finish {
     /// Name of the link

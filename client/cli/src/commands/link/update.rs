@@ -10,7 +10,7 @@ use super::require_link;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood link update`.
 #[derive(Debug, Args)]
 pub struct Update {
     /// Name of the link

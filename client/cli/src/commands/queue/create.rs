@@ -33,7 +33,7 @@ pub(crate) const DEAD_LETTER_PREFIX: &str = "dlq.";
 /// Values of group settings, by their keys.
 type Values = BTreeMap<String, String>;
 
-/// The arguments.
+/// The arguments of `sapwood queue create`.
 #[derive(Debug, Args)]
 pub struct Create {
     /// Name of the topic

@@ -29,7 +29,7 @@ const FAILURES: &[Column] = &[
     Column::prose("reason"),
 ];
 
-/// The arguments.
+/// The arguments of `sapwood queue replay`.
 #[derive(Debug, Args)]
 pub struct Replay {
     /// Id of the share group

@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 
-/// The arguments.
+/// The arguments of `sapwood quota list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Show how much of each quota is used on each broker, and for how long it has held clients back

@@ -10,7 +10,7 @@ use super::{CONNECTIONS, FETCHED, MUTATIONS, PARTITIONS, PRODUCED, REQUEST_TIME,
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood quota set`.
 #[derive(Debug, Args)]
 pub struct Set {
     #[command(flatten)]

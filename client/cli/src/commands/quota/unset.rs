@@ -8,7 +8,7 @@ use super::entity::EntityArgs;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood quota unset`.
 #[derive(Debug, Args)]
 pub struct Unset {
     #[command(flatten)]

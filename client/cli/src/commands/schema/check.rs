@@ -21,7 +21,7 @@ const PATH: &str = "/sapwood/check";
 /// The effect of `--accept-losses`.
 const ACCEPTING: &str = "give up the unreadable records of _schemas, and skip 100,000 ids";
 
-/// The arguments.
+/// The arguments of `sapwood schema check`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -22,7 +22,7 @@ const LEVELS: [&str; 7] = [
 ];
 const MODES: [&str; 4] = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"];
 
-/// The arguments.
+/// The arguments of `sapwood schema config`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -13,7 +13,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 
-/// The arguments.
+/// The arguments of `sapwood schema delete`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

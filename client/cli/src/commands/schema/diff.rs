@@ -12,7 +12,7 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Tone, paint};
 
-/// The arguments.
+/// The arguments of `sapwood schema diff`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

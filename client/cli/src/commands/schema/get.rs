@@ -12,7 +12,7 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output;
 
-/// The arguments.
+/// The arguments of `sapwood schema get`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

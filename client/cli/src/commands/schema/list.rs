@@ -13,7 +13,7 @@ use super::subject::VersionArg;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood schema list`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -14,7 +14,7 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output::{OutputArgs, Page};
 
-/// The arguments.
+/// The arguments of `sapwood schema register`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

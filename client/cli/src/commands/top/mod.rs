@@ -27,7 +27,7 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, counted, fitted, size, table};
 use crate::watch::WatchArgs;
 
-/// The arguments.
+/// The arguments of `sapwood top`.
 #[derive(Debug, Args)]
 pub struct Top {
     /// Number of rows in each list, with --once or in a pipe

@@ -13,7 +13,7 @@ use super::{Selection, require};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 
-/// The arguments.
+/// The arguments of `sapwood topic add-partitions`.
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("count").required(true).args(["to", "add"]))]
 pub struct AddPartitions {

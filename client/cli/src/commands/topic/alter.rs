@@ -17,7 +17,7 @@ use crate::parse::setting;
 /// The maximum number of topics whose settings one request changes.
 const TOPICS_PER_REQUEST: usize = 500;
 
-/// The arguments.
+/// The arguments of `sapwood topic alter`.
 #[derive(Debug, Args)]
 pub struct Alter {
     #[command(flatten)]

@@ -33,7 +33,7 @@ use crate::unprinted::put_back;
 /// The time limit of one poll. The output is flushed at least this often.
 const POLL: Duration = Duration::from_secs(1);
 
-/// The arguments.
+/// The arguments of `sapwood topic consume`.
 #[derive(Debug, Args)]
 pub struct Consume {
     /// Names of the topics

@@ -17,7 +17,7 @@ use crate::output::counted;
 use crate::parse::setting;
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood topic create`.
 #[derive(Debug, Args)]
 pub struct Create {
     /// Names of the topics

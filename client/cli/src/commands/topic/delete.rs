@@ -18,7 +18,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, size};
 
-/// The arguments.
+/// The arguments of `sapwood topic delete`.
 #[derive(Debug, Args)]
 pub struct Delete {
     #[command(flatten)]

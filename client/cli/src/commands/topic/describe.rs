@@ -17,7 +17,7 @@ use crate::commands::health_report::Collected;
 use crate::failure::{Exit, Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 
-/// The arguments.
+/// The arguments of `sapwood topic describe`.
 #[derive(Debug, Args)]
 pub struct Describe {
     #[command(flatten)]

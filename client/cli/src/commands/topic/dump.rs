@@ -36,7 +36,7 @@ const POLL: Duration = Duration::from_secs(1);
 /// The size at which a frame ends.
 const FRAME_BYTES: usize = 256 << 10;
 
-/// The arguments.
+/// The arguments of `sapwood topic dump`.
 #[derive(Debug, Args)]
 pub struct Dump {
     /// Name of the topic

@@ -15,7 +15,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, table};
 
-/// The arguments.
+/// The arguments of `sapwood topic elect`.
 #[derive(Debug, Args)]
 pub struct Elect {
     #[command(flatten)]

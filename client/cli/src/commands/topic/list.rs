@@ -15,7 +15,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 
-/// The arguments.
+/// The arguments of `sapwood topic list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Only topics whose name matches this regular expression

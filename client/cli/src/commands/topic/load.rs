@@ -30,7 +30,7 @@ const BATCH_BYTES: usize = 256 << 10;
 
 type Reader = DumpReader<Box<dyn Read + Send>>;
 
-/// The arguments.
+/// The arguments of `sapwood topic load`.
 #[derive(Debug, Args)]
 pub struct Load {
     /// Name of the topic; it is created if it does not exist

@@ -16,7 +16,7 @@ use crate::clock;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood topic offsets`.
 #[derive(Debug, Args)]
 pub struct Offsets {
     #[command(flatten)]

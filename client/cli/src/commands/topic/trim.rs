@@ -21,7 +21,7 @@ use crate::output::{counted, shortened, size};
 /// The prediction if the brokers make none.
 const WHOLE_SEGMENTS: &str = "would free only the segments that hold no later records";
 
-/// The arguments.
+/// The arguments of `sapwood topic trim`.
 #[derive(Debug, Args)]
 pub struct Trim {
     #[command(flatten)]

@@ -14,7 +14,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood topic usage`.
 #[derive(Debug, Args)]
 pub struct Usage {
     /// Only topics whose name matches this regular expression

@@ -16,7 +16,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood txn abort`.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("which").required(true).args(["start_offset", "producer_id"]))]
 pub struct Abort {

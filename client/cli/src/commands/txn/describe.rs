@@ -12,7 +12,7 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, Page};
 use crate::{clock, complete};
 
-/// The arguments.
+/// The arguments of `sapwood txn describe`.
 #[derive(Debug, Args)]
 pub struct Describe {
     /// Transactional ids

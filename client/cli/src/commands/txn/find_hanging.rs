@@ -19,7 +19,7 @@ use crate::{clock, complete};
 /// The time for which a healthy transaction may be idle: the brokers' default maximum transaction timeout.
 const RECENT: Duration = Duration::from_secs(15 * 60);
 
-/// The arguments.
+/// The arguments of `sapwood txn find-hanging`.
 #[derive(Debug, Args)]
 pub struct FindHanging {
     /// Only this topic, or one partition as TOPIC:N

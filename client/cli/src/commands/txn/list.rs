@@ -17,7 +17,7 @@ use crate::clock;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood txn list`.
 #[derive(Debug, Args)]
 pub struct List {
     /// Only transactional ids that match this regular expression

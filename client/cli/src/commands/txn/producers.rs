@@ -14,7 +14,7 @@ use crate::complete;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood txn producers`.
 #[derive(Debug, Args)]
 pub struct Producers {
     /// Topics, or single partitions as TOPIC:N

@@ -10,7 +10,7 @@ use crate::complete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood txn terminate`.
 #[derive(Debug, Args)]
 pub struct Terminate {
     /// Transactional id

@@ -9,7 +9,7 @@ use super::password::PasswordArgs;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood user create`.
 #[derive(Debug, Args)]
 pub struct Create {
     /// Name of the user

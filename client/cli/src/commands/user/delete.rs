@@ -9,7 +9,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 
-/// The arguments.
+/// The arguments of `sapwood user delete`.
 #[derive(Debug, Args)]
 pub struct Delete {
     /// Names of the users

@@ -8,7 +8,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
 
-/// The arguments.
+/// The arguments of `sapwood user list`.
 #[derive(Debug, Args)]
 pub struct List {
     #[command(flatten)]

@@ -8,7 +8,7 @@ use super::password::PasswordArgs;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
-/// The arguments.
+/// The arguments of `sapwood user passwd`.
 #[derive(Debug, Args)]
 pub struct Passwd {
     /// Name of the user

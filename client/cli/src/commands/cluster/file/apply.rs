@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::counted;
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood cluster apply`.
 #[derive(Debug, Args)]
 pub struct Apply {
     /// Also set the passwords of existing users, and secret settings that already have a value

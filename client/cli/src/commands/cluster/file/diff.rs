@@ -17,7 +17,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{OutputArgs, OutputFormat, counted};
 use crate::terminal::note;
 
-/// The arguments.
+/// The arguments of `sapwood cluster diff`.
 #[derive(Debug, Args)]
 pub struct Diff {
     /// File in YAML or JSON, as `sapwood cluster export` writes it

@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output;
 
-/// The arguments.
+/// The arguments of `sapwood cluster export`.
 #[derive(Debug, Args)]
 pub struct Export {
     /// Only these sections [default: all]

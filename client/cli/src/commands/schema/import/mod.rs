@@ -25,7 +25,7 @@ use snapshot::Snapshot;
 use target::Target;
 use versions::Versions;
 
-/// The arguments.
+/// The arguments of `sapwood schema import`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -31,7 +31,7 @@ use input_format::InputFormat;
 /// too large.
 pub(super) const RECORD_BYTES_MAX: usize = 100 << 20;
 
-/// The arguments.
+/// The arguments of `sapwood topic produce`.
 #[derive(Debug, Args)]
 pub struct Produce {
     /// Name of the topic
